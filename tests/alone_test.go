@@ -7,12 +7,10 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
 
-	"weir/internal/faults"
 	"weir/node"
 	"weir/node/daemon"
 	"weir/tests/kit/apitest"
@@ -27,22 +25,6 @@ func memberAt(l nodetest.Loopback, number int, name string, c *daemon.Config) {
 	c.Name, c.HTTP, c.Admin = name, l.At(number, 8080), l.At(number, 8081)
 	c.Gossip, c.RPC = l.At(number, 7946), l.At(number, 7947)
 	c.Cluster, c.JoinTimeout = "test", 100*time.Millisecond
-}
-
-// faultsAt returns the faults that a node lists, without their times.
-func faultsAt(t *testing.T, admin string) string {
-	t.Helper()
-	_, body := nodetest.Get(t, "http://"+admin+"/v1/cluster")
-	_, list, _ := strings.Cut(body, `"faults": [`)
-	list, _, _ = strings.Cut(list, `"members"`)
-	var texts []string
-	for _, m := range regexp.MustCompile(`"member": "(.*?)",\s*"kind": "(.*?)",\s*"text": "(.*?)"`).FindAllStringSubmatch(list, -1) {
-		// A busy machine makes nodes slow, and may take the time after which a seed counts as absent.
-		if kind := faults.Kind(m[2]); kind != faults.Slow && !strings.HasPrefix(m[3], "is a seed") {
-			texts = append(texts, m[2]+": "+m[1]+" "+m[3])
-		}
-	}
-	return strings.Join(texts, "\n")
 }
 
 // A node cannot reach the two others because of a mistake in its configuration. It has to say so

@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -103,30 +102,6 @@ func compact(t *testing.T, text string) string {
 	return regexp.MustCompile(`"epoch":"[0-9a-f]{16}"`).ReplaceAllString(b.String(), `"epoch":""`)
 }
 
-// callAs sends the call of a page to the next node, with POST if there is a body. It translates
-// between the default ports, which pages use, and those of the node.
-func callAs(c *nodetest.Cluster, port, path, body string) (status int, answer string) {
-	c.T.Helper()
-	next := slices.Index(c.Addresses(), c.Next())
-	self := c.Nodes[next].Self()
-	address, method := self.HTTP, http.MethodPost
-	if port == "8081" {
-		address = self.Admin
-	}
-	if body == "" {
-		method = http.MethodGet
-	}
-	req, err := http.NewRequest(method, "http://"+address+path, strings.NewReader(body))
-	if err != nil {
-		c.T.Fatal(err)
-	}
-	req.Header.Set("Content-Type", "application/json")
-	resp, err := c.HTTP.Do(req)
-	status, answer = nodetest.ReadAnswer(resp, err)
-	return status, strings.NewReplacer(self.HTTP, "127.0.0.1:8080", self.Admin, "127.0.0.1:8081",
-		self.Gossip, "127.0.0.1:7946", self.RPC, "127.0.0.1:7947").Replace(answer)
-}
-
 func TestExamplesOfGuidesWork(t *testing.T) {
 	t.Parallel()
 	for _, file := range []string{"../docs/migration.md", "testdata/calls/built-in.txt"} {
@@ -217,27 +192,6 @@ func TestPoliciesOnPagesAreValid(t *testing.T) {
 			}
 		}
 	}
-}
-
-// members returns the JSON members of a struct with their types.
-func members(of string, t reflect.Type) (list []string) {
-	for field := range t.Fields() {
-		name, value := of+field.Tag.Get("json"), field.Type
-		if value.Kind() == reflect.Pointer {
-			value = value.Elem()
-		}
-		words := map[reflect.Kind]string{reflect.String: "text", reflect.Bool: "boolean", reflect.Int64: "integer", reflect.Slice: "list of texts"}
-		what := words[value.Kind()]
-		if value.Kind() == reflect.Map {
-			what = "object of " + words[value.Elem().Kind()] + "s"
-		}
-		if value.Kind() == reflect.Struct {
-			list = append(list, members(name+".", value)...)
-			continue
-		}
-		list = append(list, "`"+name+"` "+what)
-	}
-	return list
 }
 
 // pages returns the paths of all pages.

@@ -35,3 +35,24 @@ func TestTypeScriptDeclaresEveryMemberOfRequests(t *testing.T) {
 		}
 	}
 }
+
+// members returns the JSON members of a struct with their types.
+func members(of string, t reflect.Type) (list []string) {
+	for field := range t.Fields() {
+		name, value := of+field.Tag.Get("json"), field.Type
+		if value.Kind() == reflect.Pointer {
+			value = value.Elem()
+		}
+		words := map[reflect.Kind]string{reflect.String: "text", reflect.Bool: "boolean", reflect.Int64: "integer", reflect.Slice: "list of texts"}
+		what := words[value.Kind()]
+		if value.Kind() == reflect.Map {
+			what = "object of " + words[value.Elem().Kind()] + "s"
+		}
+		if value.Kind() == reflect.Struct {
+			list = append(list, members(name+".", value)...)
+			continue
+		}
+		list = append(list, "`"+name+"` "+what)
+	}
+	return list
+}

@@ -416,21 +416,6 @@ func spendSamples(t *testing.T, api, envoy string, samples []sample) (receipts [
 	return receipts
 }
 
-func postFields(t *testing.T, address, path, fields string) string {
-	t.Helper()
-	return postBody(t, address, path, "application/json", "{"+fields+"}")
-}
-
-func postBody(t *testing.T, address, path, contentType, body string) string {
-	t.Helper()
-	client := http.Client{Timeout: time.Minute, Transport: &http.Transport{DisableKeepAlives: true}}
-	status, answer := nodetest.ReadAnswer(client.Post("http://"+address+"/v1/"+path, contentType, strings.NewReader(body)))
-	if status != http.StatusOK {
-		t.Fatalf("%s %.500q: HTTP %d: %s", path, body, status, answer)
-	}
-	return answer
-}
-
 // hitDescriptor sends a request of Envoy, and returns what its descriptor has left.
 func hitDescriptor(t *testing.T, address, fields string) uint32 {
 	t.Helper()
@@ -448,14 +433,4 @@ func hitDescriptor(t *testing.T, address, fields string) uint32 {
 		t.Fatal(err)
 	}
 	return response.Statuses[0].LimitRemaining
-}
-
-func putFile(t *testing.T, path, text string) {
-	t.Helper()
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
 }

@@ -2,7 +2,7 @@ package libraries
 
 import "weir/tests/kit/systemtest"
 
-// This file gives short names to the helpers that tests/system and tests/libraries share.
+// This file gives short names to the helpers that the tests of real processes share.
 
 type (
 	fleet   = systemtest.Fleet

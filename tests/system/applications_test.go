@@ -2,7 +2,6 @@ package system
 
 import (
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -11,7 +10,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"weir/tests/kit/effort"
 	"weir/tests/kit/nodetest"
@@ -19,50 +17,6 @@ import (
 )
 
 const javaScriptPage = docs + "frameworks/javascript.md"
-
-// Jupyter's server runs behind weir proxy with the policy and the command of the recipe.
-func TestApplicationWorksBehindRecipe(t *testing.T) {
-	effort.Gate(t)
-	needs(t, "python3")
-	t.Parallel()
-	const recipe = docs + "recipes/unchanged-app.md"
-	net, folder := nodetest.NewLoopback(t), t.TempDir()
-	rules := strings.Replace(nodetest.Block(t, recipe, "limits.yaml"), "limit: 600", "limit: 3", 1)
-
-	shell(t, folder, "python3 -m pip install -q --no-compile --target packages jupyter-server==2.21.3")
-	jupyter := exec.Command("python3", "-m", "jupyter_server", "--allow-root", "--ip", net.Host(2), "--port", "3000", "--IdentityProvider.token=secret")
-	jupyter.Dir = t.TempDir()
-	jupyter.Env = append(os.Environ(), "PYTHONPATH="+filepath.Join(folder, "packages"), "HOME="+folder)
-	beside(t, jupyter)
-	// Its imports take many seconds of CPU time, which it shares with the other tests.
-	nodetest.Within(t, 10*time.Minute, "Jupyter answers", func() bool {
-		status, _ := nodetest.Get(t, "http://"+net.At(2, 3000)+"/api")
-		return status == http.StatusOK
-	})
-	p := &proxied{t: t, proxy: startWeirProxy(t, nodetest.Block(t, recipe, "proxy"), rules, net.At(2, 3000))}
-
-	upload := fmt.Sprintf(`{"type": "file", "format": "text", "content": %q}`, largeBody)
-	status, _ := request(t, "PUT", "http://"+p.proxy+"/api/contents/large.txt?token=secret", upload)
-	same(t, "the upload", fmt.Sprint(status), "201")
-	download := "http://" + p.proxy + "/files/large.txt?token=secret"
-	status, body := request(t, "GET", download, "")
-	same(t, "the download", fmt.Sprint(status, body == largeBody), "200 true")
-
-	const events = "GET /api/events/subscribe?token=secret"
-	status, socket := p.begin(events, webSocketHeaders)
-	same(t, "the WebSocket", fmt.Sprint(status), "101")
-	if _, err := io.WriteString(socket, "\x89\x82\x00\x00\x00\x00hi"); err != nil { // a ping
-		t.Fatal(err)
-	}
-	pong := make([]byte, 4)
-	_, err := io.ReadFull(socket, pong)
-	same(t, "its pong", fmt.Sprintf("%q %v", pong, err), `"\x8a\x02hi" <nil>`)
-
-	status, _ = p.begin(events, webSocketHeaders)
-	same(t, "a WebSocket beyond the limit", fmt.Sprint(status), "429")
-	status, _ = request(t, "GET", download, "")
-	same(t, "a download beyond the limit", fmt.Sprint(status), "429")
-}
 
 func TestFrameworksOfNode(t *testing.T) {
 	effort.Gate(t)
@@ -148,7 +102,7 @@ func testOpenAIGivesUpOnQuota(t *testing.T, folder string) {
 	node := nodetest.NewClient(t, net.At(1, 8080))
 	node.Decide(`{"action": "charge", "buckets": ["spend"], "params": {"org": "acme"}, "costs": {"cents": 10000}}`)
 	refusal := node.Decide(`{"route": "POST /v1/responses", "params": {"org": "acme", "model": "mini"}, "costs": {"tokens": 1, "cents": 1}}`)
-	saveText(t, filepath.Join(folder, "refusal.json"), refusal)
+	putFile(t, filepath.Join(folder, "refusal.json"), refusal)
 	same(t, "the SDK", shell(t, folder, "node openai.js"), "429 spend after 1 call\n")
 }
 
@@ -166,10 +120,10 @@ const checkPassword = (password) => password === "right";
 func buildNext(t *testing.T, folder string) {
 	block := func(name string) string { return nodetest.Block(t, javaScriptPage, name) }
 	edits := strings.NewReplacer("static/", "static/|own/", "whenAway:", "timeout: Number(process.env.LIMITER_TIMEOUT ?? 1000), whenAway:")
-	saveText(t, filepath.Join(folder, "middleware.js"), edits.Replace(block("next-middleware")))
+	putFile(t, filepath.Join(folder, "middleware.js"), edits.Replace(block("next-middleware")))
 	handlers := filepath.Join(folder, "app", "[kind]", "[id]", "route.js")
-	saveText(t, handlers, nextPreamble+nodetest.ReadFile(t, handlers)+block("next-handler"))
-	saveText(t, filepath.Join(folder, "app", "actions.js"), block("next-action")+nextPreamble)
+	putFile(t, handlers, nextPreamble+nodetest.ReadFile(t, handlers)+block("next-handler"))
+	putFile(t, filepath.Join(folder, "app", "actions.js"), block("next-action")+nextPreamble)
 	shell(t, folder, "NEXT_TELEMETRY_DISABLED=1 node_modules/.bin/next build")
 }
 
@@ -227,19 +181,4 @@ func testNextFailsOpen(t *testing.T, folder string) {
 	}
 	node.Cmd.Process.Signal(syscall.SIGCONT)
 	eventually(t, "Next.js refuses again", isRefused)
-}
-
-// request returns the status and the body of the response. It ends the test if there is none.
-func request(t *testing.T, method, url, body string) (int, string) {
-	t.Helper()
-	req, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
-	if err != nil {
-		t.Fatal(err)
-	}
-	client := http.Client{Timeout: time.Minute, Transport: &http.Transport{DisableKeepAlives: true}}
-	resp, err := client.Do(req)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return nodetest.ReadAnswer(resp, nil)
 }

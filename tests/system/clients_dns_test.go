@@ -2,7 +2,6 @@ package system
 
 import (
 	"bufio"
-	"bytes"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -23,6 +22,7 @@ import (
 	"weir/tests/kit/dnstest"
 	"weir/tests/kit/effort"
 	"weir/tests/kit/nodetest"
+	"weir/tests/kit/systemtest"
 	"weir/tests/kit/testclock"
 )
 
@@ -43,8 +43,8 @@ func TestClientsKeepCountingWhileDNSFails(t *testing.T) {
 	needsNetworks(t)
 	needs(t, "mount")
 	t.Parallel()
-	script := version{dir: absolute(t, "../..")}.buildJavaScript(t) + "/by-name.mjs"
-	saveText(t, script, nodetest.ReadFile(t, "testdata/applications/by-name.mjs"))
+	script := systemtest.BuildJavaScript(t, "../..") + "/by-name.mjs"
+	putFile(t, script, nodetest.ReadFile(t, "testdata/applications/by-name.mjs"))
 	const setUp = `ip link set lo up && mount --bind "$0" /etc/resolv.conf && exec "$@"`
 	resolvConf := tempFile(t, "resolv.conf", "search cluster.test\nnameserver 127.0.0.1\nnameserver 127.0.0.2\n")
 	outputIn(t, ".", "env", dnsTestJavaScript+"="+script, dnsTestPython+"="+findPython(t),
@@ -134,25 +134,12 @@ func checkClientsWhileDNSFails(t *testing.T) {
 	await("the name returns", "away", old)
 }
 
-// failingZone turns the replies about cluster.test into SERVFAIL on demand.
-type failingZone struct {
-	net.PacketConn
-	fails *atomic.Bool
-}
-
-func (z failingZone) WriteTo(reply []byte, to net.Addr) (int, error) {
-	if z.fails.Load() && bytes.Contains(reply, []byte("cluster")) {
-		reply[3] = reply[3]&0xf0 | 2 // RCODE
-	}
-	return z.PacketConn.WriteTo(reply, to)
-}
-
 func serveZone(t *testing.T, ip string, fails *atomic.Bool) *dnstest.Server {
 	conn, err := net.ListenPacket("udp", ip+":53")
 	if err != nil {
 		t.Fatal(err)
 	}
-	return dnstest.Serve(t, failingZone{conn, fails})
+	return dnstest.Serve(t, dnstest.FailingZone{PacketConn: conn, Fails: fails})
 }
 
 // serveNodeAt makes one node answer at port 8080 of several IP addresses. It returns the one that had the latest call.

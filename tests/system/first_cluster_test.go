@@ -5,7 +5,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -65,12 +64,6 @@ func TestCommandsOfFirstClusterWork(t *testing.T) {
 	if shown < 8 {
 		t.Errorf("%d blocks show what they print", shown)
 	}
-}
-
-// prints reports whether the output matches the page, where … stands for any part of a line, or alone for whole lines.
-func prints(shown, printed string) bool {
-	pattern := strings.NewReplacer("\n…\n", `\n(.+\n)+`, "…", ".*").Replace(regexp.QuoteMeta(strings.TrimSuffix(shown, "\n")))
-	return regexp.MustCompile("^" + pattern + "\n?$").MatchString(printed)
 }
 
 // tooLongFor allows for a busy machine; usually the script takes ten seconds.

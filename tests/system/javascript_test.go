@@ -134,7 +134,7 @@ func javaScriptScenarioPolicy(t *testing.T) string {
 		t.Fatal(err)
 	}
 	file := filepath.Join(t.TempDir(), "policy.yaml")
-	saveText(t, file, string(scenarios.Middleware.Policy))
+	putFile(t, file, string(scenarios.Middleware.Policy))
 	return file
 }
 

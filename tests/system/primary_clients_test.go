@@ -17,6 +17,7 @@ import (
 	weir "weir/clients/go"
 	"weir/tests/kit/effort"
 	"weir/tests/kit/nodetest"
+	"weir/tests/kit/systemtest"
 )
 
 // Each client sends a take and a charge in each round, whether or not earlier ones have ended. The test logs the lost
@@ -25,8 +26,8 @@ func TestNoTakeFailsWhileThePrimaryHangsOrIsSlow(t *testing.T) {
 	effort.Repetition(t)
 	needs(t, "nginx")
 	t.Parallel()
-	script := version{dir: absolute(t, "../..")}.buildJavaScript(t) + "/on-demand.mjs"
-	saveText(t, script, nodetest.ReadFile(t, "testdata/applications/on-demand.mjs"))
+	script := systemtest.BuildJavaScript(t, "../..") + "/on-demand.mjs"
+	putFile(t, script, nodetest.ReadFile(t, "testdata/applications/on-demand.mjs"))
 	programs := map[string][]string{"JavaScript": {"node", script}, "Python": {findPython(t), "testdata/applications/on_demand.py"}}
 	for _, trouble := range []string{"hung", "slow"} {
 		for _, layout := range []string{"primary", "ring"} {

@@ -6,11 +6,9 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
-	"weir/node/daemon"
 	"weir/tests/kit/effort"
 	"weir/tests/kit/nodetest"
 	"weir/tests/kit/testclock"
@@ -74,8 +72,8 @@ if (process.argv[2] === "withSocketIO")
 	folder = filepath.Join(folder, "sockets")
 	tools := absolute(t, client+"/node_modules")
 	shell(t, ".", fmt.Sprintf("mkdir -p %q/node_modules && ln -s %q/ws %[2]q/socket.io %[1]q/node_modules", folder, tools))
-	saveText(t, filepath.Join(folder, "sockets.ts"), strings.Replace(recipe, "whenAway:", "timeout: 60_000, whenAway:", 1)+main)
-	saveText(t, filepath.Join(folder, "tsconfig.json"), `{"compilerOptions": {"module": "nodenext", "noCheck": true, "noResolve": true}}`)
+	putFile(t, filepath.Join(folder, "sockets.ts"), strings.Replace(recipe, "whenAway:", "timeout: 60_000, whenAway:", 1)+main)
+	putFile(t, filepath.Join(folder, "tsconfig.json"), `{"compilerOptions": {"module": "nodenext", "noCheck": true, "noResolve": true}}`)
 	shell(t, folder, fmt.Sprintf("%q/.bin/tsc", tools))
 
 	upgrade := []string{"-H", "Connection: Upgrade", "-H", "Upgrade: websocket", "-H", "Sec-WebSocket-Version: 13", "-H", "Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA=="}
@@ -122,38 +120,4 @@ func TestServletFilterWithstandsProbe(t *testing.T) {
 	needs(t, "java", "javac", "mvn")
 	api, _ := startServlet(t, startProbedNode(t))
 	probeBehindProxy(t, string(api), "GET /one/plain", "POST /one/plain")
-}
-
-func TestProxiesWithstandProbe(t *testing.T) {
-	effort.Gate(t)
-	t.Parallel()
-	for name, kind := range proxyKinds() {
-		t.Run(name, func(t *testing.T) {
-			probeHolds(t, 5, "http://"+startProxied(t, kind, nil, 1).proxy+orders)
-		})
-		t.Run(name+" with the optional lines and CORS", func(t *testing.T) {
-			withCORS := kind
-			withCORS.bind = func(host string) [][2]string { // bind changes a line that the others look for
-				return slices.Concat(corsEdits(t, name, "https://app.example"), kind.bind(host))
-			}
-			p := startProxied(t, withCORS, kind.others, kind.hops)
-			probeBehindProxy(t, "http://"+p.proxy, "GET "+orders, "GET "+orders)
-		})
-	}
-	t.Run("Envoy's rate limit filter", func(t *testing.T) {
-		probeHolds(t, 3, "-H", envoysKey, "http://"+startEnvoy(t, 1, nil).proxy+orders)
-	})
-	t.Run("Envoy's rate limit filter by address", func(t *testing.T) {
-		// Only the API key has a limit in shopDomain, so the address that Envoy trusts takes its place.
-		e := startEnvoy(t, 1, nil, [2]string{"header_name: x-api-key", "header_name: x-envoy-external-address"}, [2]string{"# xff_num", "xff_num"})
-		probeHolds(t, 3, "-H", "X-Forwarded-For: 203.0.113.1", "http://"+e.proxy+orders)
-	})
-	t.Run("recipes", func(t *testing.T) {
-		block := func(recipe, name string) string { return nodetest.Block(t, docs+"recipes/"+recipe, name) }
-		rules := nodetest.ParsePolicy(t, block("api-keys.md", "limits.yaml"))
-		node := nodetest.Start(t, 1, rules, testclock.New(), func(c *daemon.Config) { c.ForwardAuth = true })
-		probeHolds(t, 2, "-H", "X-Api-Key: key-ann-1", "http://"+startNginxWith(t, node.Next(), block("api-keys.md", "nginx"))+orders)
-
-		probeHolds(t, 5, "-d", "password=wrong", "http://"+startWiki(t).proxy+"/login")
-	})
 }

@@ -14,17 +14,6 @@ import (
 	"weir/tests/kit/nodetest"
 )
 
-// yearlyPolicy has limits of which no unit drains during a test.
-const yearlyPolicy = `version: 1
-ratelimit_headers: draft-06
-buckets:
-  "busy::id": {limit: 50000, window: 365d, exempt_from_global: true}
-  "once::id": {limit: 1, window: 365d, exempt_from_global: true}
-routes:
-  GET /busy/:id: ["busy::id"]
-  GET /once/:id: ["once::id"]
-`
-
 // proxySet is a proxy of each kind, by name, in front of the same nodes.
 type proxySet map[string]*proxied
 

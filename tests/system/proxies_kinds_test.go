@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"testing"
 
 	"weir/tests/kit/nodetest"
 )
@@ -130,3 +131,9 @@ func proxyKinds() map[string]proxyKind {
 func privateHost(public string) string { return public[:strings.LastIndex(public, ".")] + ".100" }
 
 func hostAndPort(host string, port int) string { return fmt.Sprintf("%s:%d", host, port) }
+
+// The tests of proxies leave Traefik out if it is missing. This one puts that into the list of skipped tests.
+func TestTraefikIsAmongTheProxies(t *testing.T) {
+	needs(t, "traefik")
+	same(t, "program", proxyKinds()["traefik"].program, "traefik")
+}

@@ -69,7 +69,7 @@ func TestGrepFindsSitesOfNginxThatThePrivateHopChanges(t *testing.T) {
 		"add_header Delay $tcpinfo_rtt;",
 	} {
 		dir := t.TempDir()
-		saveText(t, dir+"/nginx.conf", strings.NewReplacer("ADDRESS", loopback.At(2, 8000), "LINE", line).Replace(ordinaryNginx))
+		putFile(t, dir+"/nginx.conf", strings.NewReplacer("ADDRESS", loopback.At(2, 8000), "LINE", line).Replace(ordinaryNginx))
 		same(t, "printed", strings.TrimSpace(shell(t, dir, "{ "+command+"; } 2>&1 || true")), line)
 	}
 }

@@ -262,11 +262,6 @@ func TestProxiesWithoutTokenFailLikeWithoutNode(t *testing.T) {
 	}
 }
 
-func tokensOfTests(t *testing.T) string {
-	t.Helper()
-	return tempFile(t, "tokens", "decide "+nodetest.DecideToken+"\n")
-}
-
 // checkRefusal checks the refusal that a client gets.
 func checkRefusal(t *testing.T, p *proxied, language, message string) {
 	t.Helper()

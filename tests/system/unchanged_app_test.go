@@ -2,12 +2,17 @@ package system
 
 import (
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
+	"weir/tests/kit/effort"
 	"weir/tests/kit/nodetest"
 )
 
@@ -87,4 +92,48 @@ func TestPolicyCheckPrintsWhatTheRecipeExplains(t *testing.T) {
 	if printed := check(strings.Replace(rules, "\nmode: all", "\n", 1)); !strings.Contains(printed, "mode: all") {
 		t.Errorf("without its mode: %s", printed)
 	}
+}
+
+// Jupyter's server runs behind weir proxy with the policy and the command of the recipe.
+func TestApplicationWorksBehindRecipe(t *testing.T) {
+	effort.Gate(t)
+	needs(t, "python3")
+	t.Parallel()
+	const recipe = docs + "recipes/unchanged-app.md"
+	net, folder := nodetest.NewLoopback(t), t.TempDir()
+	rules := strings.Replace(nodetest.Block(t, recipe, "limits.yaml"), "limit: 600", "limit: 3", 1)
+
+	shell(t, folder, "python3 -m pip install -q --no-compile --target packages jupyter-server==2.21.3")
+	jupyter := exec.Command("python3", "-m", "jupyter_server", "--allow-root", "--ip", net.Host(2), "--port", "3000", "--IdentityProvider.token=secret")
+	jupyter.Dir = t.TempDir()
+	jupyter.Env = append(os.Environ(), "PYTHONPATH="+filepath.Join(folder, "packages"), "HOME="+folder)
+	beside(t, jupyter)
+	// Its imports take many seconds of CPU time, which it shares with the other tests.
+	nodetest.Within(t, 10*time.Minute, "Jupyter answers", func() bool {
+		status, _ := nodetest.Get(t, "http://"+net.At(2, 3000)+"/api")
+		return status == http.StatusOK
+	})
+	p := &proxied{t: t, proxy: startWeirProxy(t, nodetest.Block(t, recipe, "proxy"), rules, net.At(2, 3000))}
+
+	upload := fmt.Sprintf(`{"type": "file", "format": "text", "content": %q}`, largeBody)
+	status, _ := request(t, "PUT", "http://"+p.proxy+"/api/contents/large.txt?token=secret", upload)
+	same(t, "the upload", fmt.Sprint(status), "201")
+	download := "http://" + p.proxy + "/files/large.txt?token=secret"
+	status, body := request(t, "GET", download, "")
+	same(t, "the download", fmt.Sprint(status, body == largeBody), "200 true")
+
+	const events = "GET /api/events/subscribe?token=secret"
+	status, socket := p.begin(events, webSocketHeaders)
+	same(t, "the WebSocket", fmt.Sprint(status), "101")
+	if _, err := io.WriteString(socket, "\x89\x82\x00\x00\x00\x00hi"); err != nil { // a ping
+		t.Fatal(err)
+	}
+	pong := make([]byte, 4)
+	_, err := io.ReadFull(socket, pong)
+	same(t, "its pong", fmt.Sprintf("%q %v", pong, err), `"\x8a\x02hi" <nil>`)
+
+	status, _ = p.begin(events, webSocketHeaders)
+	same(t, "a WebSocket beyond the limit", fmt.Sprint(status), "429")
+	status, _ = request(t, "GET", download, "")
+	same(t, "a download beyond the limit", fmt.Sprint(status), "429")
 }

@@ -2,11 +2,13 @@
 package dnstest
 
 import (
+	"bytes"
 	"context"
 	"net"
 	"net/netip"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"golang.org/x/net/dns/dnsmessage"
@@ -143,4 +145,18 @@ func (s *Server) reply(id uint16, q dnsmessage.Question) *dnsmessage.Message {
 		}
 	}
 	return m
+}
+
+// FailingZone turns the replies about cluster.test into SERVFAIL on demand.
+type FailingZone struct {
+	net.PacketConn
+	Fails *atomic.Bool
+}
+
+// WriteTo implements net.PacketConn.
+func (z FailingZone) WriteTo(reply []byte, to net.Addr) (int, error) {
+	if z.Fails.Load() && bytes.Contains(reply, []byte("cluster")) {
+		reply[3] = reply[3]&0xf0 | 2 // RCODE
+	}
+	return z.PacketConn.WriteTo(reply, to)
 }
