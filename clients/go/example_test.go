@@ -326,7 +326,7 @@ func ExampleClient_Wait() {
 }
 
 // The client's code in the manual is part of the examples above or of the tests with frameworks, except the
-// first program, which has a name, and which a test in tests/system runs.
+// first program, which has a name, and which a test in tests/clients runs.
 func TestReadmeMatchesExamples(t *testing.T) {
 	page := nodetest.ReadFile(t, "README.md")
 	for _, name := range []string{"frameworks/go.md", "addresses.md", "handlers.md", "refunds.md", "recipes/workers.md"} {

@@ -20,7 +20,7 @@ func floodFilters(t *testing.T, file string) []any {
 	return value.([]any)[:2]
 }
 
-// tests/system tries the bounds of envoy-ext-authz.yaml.
+// tests/gateways tries the bounds of envoy-ext-authz.yaml.
 func TestEnvoyAndIstioHaveTheSameFloodFilters(t *testing.T) {
 	want := marshal(t, floodFilters(t, "envoy-ext-authz.yaml"))
 	sameYAML(t, "envoy.yaml", floodFilters(t, "envoy.yaml"), want)

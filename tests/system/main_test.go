@@ -9,45 +9,29 @@ import (
 
 func TestMain(m *testing.M) { systemtest.Main(m) }
 
-type (
-	fleet         = systemtest.Fleet
-	refundingSite = systemtest.RefundingSite
-)
+// Short names for the helpers of the kit.
+
+type fleet = systemtest.Fleet
 
 const (
-	docs         = systemtest.Docs
-	envoysKey    = systemtest.EnvoysKey
-	fleetLimit   = systemtest.FleetLimit
-	probedPolicy = systemtest.ProbedPolicy
-	someNode     = systemtest.SomeNode
+	docs       = systemtest.Docs
+	fleetLimit = systemtest.FleetLimit
+	someNode   = systemtest.SomeNode
 )
 
 var (
-	absolute         = systemtest.Absolute
-	awaitServer      = systemtest.AwaitServer
-	beside           = systemtest.Beside
-	eventually       = systemtest.Eventually
-	findPython       = systemtest.FindPython
-	needs            = systemtest.Needs
-	needsJavaScript  = systemtest.NeedsJavaScript
-	needsNetworks    = systemtest.NeedsNetworks
-	needsRoot        = systemtest.NeedsRoot
-	newFleet         = systemtest.NewFleet
-	newRefundingSite = systemtest.NewRefundingSite
-	outputIn         = systemtest.OutputIn
-	prints           = systemtest.Prints
-	probeBehindProxy = systemtest.ProbeBehindProxy
-	probeHolds       = systemtest.ProbeHolds
-	protectedFleet   = systemtest.ProtectedFleet
-	putFile          = nodetest.PutFile
-	request          = systemtest.Request
-	same             = systemtest.Same
-	serveHandler     = systemtest.ServeHandler
-	shell            = systemtest.Shell
-	sizeOf           = systemtest.SizeOf
-	splitLines       = systemtest.SplitLines
-	startProbedNode  = systemtest.StartProbedNode
-	tempFile         = systemtest.TempFile
-	tokensOfTests    = systemtest.TokensOfTests
-	yearlyPolicy     = systemtest.YearlyPolicy
+	beside         = systemtest.Beside
+	eventually     = systemtest.Eventually
+	needs          = systemtest.Needs
+	needsNetworks  = systemtest.NeedsNetworks
+	needsRoot      = systemtest.NeedsRoot
+	newFleet       = systemtest.NewFleet
+	outputIn       = systemtest.OutputIn
+	prints         = systemtest.Prints
+	protectedFleet = systemtest.ProtectedFleet
+	putFile        = nodetest.PutFile
+	same           = systemtest.Same
+	sizeOf         = systemtest.SizeOf
+	splitLines     = systemtest.SplitLines
+	tempFile       = systemtest.TempFile
 )

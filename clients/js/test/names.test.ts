@@ -1,4 +1,4 @@
-// The client keeps its nodes while DNS fails. tests/system repeats this with the system's resolver.
+// The client keeps its nodes while DNS fails. tests/clients repeats this with the system's resolver.
 import assert from "node:assert/strict";
 import dns from "node:dns";
 import http, { type ServerResponse } from "node:http";

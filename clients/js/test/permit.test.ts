@@ -1,4 +1,4 @@
-// Permits, with and without the middleware. tests/system runs them on real nodes.
+// Permits, with and without the middleware. tests/clients runs them on real nodes.
 import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
 import { readFileSync } from "node:fs";

@@ -1,4 +1,4 @@
-// The fallback limit, refunds and a handler's refusal. tests/system runs refunds on real nodes.
+// The fallback limit, refunds and a handler's refusal. tests/clients runs refunds on real nodes.
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";

@@ -1,4 +1,4 @@
-"""The clients keep their nodes while DNS fails. tests/system repeats this with the system's resolver."""
+"""The clients keep their nodes while DNS fails. tests/clients repeats this with the system's resolver."""
 
 import asyncio
 import os

@@ -1,4 +1,4 @@
-"""Rare ways in which a request ends. tests/system runs the usual ones on real servers."""
+"""Rare ways in which a request ends. tests/clients runs the usual ones on real servers."""
 
 import asyncio
 import threading

@@ -43,9 +43,17 @@ func Main(m goleak.TestingM, options ...goleak.Option) {
 // a killed test leaves its directory behind, and process IDs repeat.
 var buildDir string
 
+// built is the program that scripts/test has built for all packages, if any. Its path differs in each run, so it is read before
+// go test notes the variables on which a cached result depends.
+var built = os.Getenv("WEIR_TEST_BUILT")
+
 // build builds the program when a test first needs it. With $WEIR_TEST_RACE it has the race
 // detector, and takes ten times as long for everything.
 var build = sync.OnceValues(func() (file string, err error) {
+	race := os.Getenv("WEIR_TEST_RACE") != ""
+	if built != "" && !race {
+		return built, nil
+	}
 	root, err := moduleRoot()
 	if err != nil {
 		return "", err
@@ -55,7 +63,7 @@ var build = sync.OnceValues(func() (file string, err error) {
 	}
 	file = filepath.Join(buildDir, "weir")
 	build := exec.Command("scripts/build", file, "test")
-	if os.Getenv("WEIR_TEST_RACE") != "" {
+	if race {
 		build = exec.Command("go", "build", "-race", "-ldflags", "-X main.version=test", "-o", file, "./cmd/node")
 	}
 	build.Dir = root

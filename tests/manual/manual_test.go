@@ -1,0 +1,122 @@
+package manual
+
+import (
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"weir/node/daemon"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
+)
+
+// The index is also a menu, so it has one link to each page.
+func TestIndexListsEveryPageOnce(t *testing.T) {
+	index := nodetest.ReadFile(t, docs+"README.md")
+	for _, page := range pages(t) {
+		name, err := filepath.Rel(docs, page)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if name == "README.md" || name == "../bench/README.md" { // indexes themselves
+			continue
+		}
+		if links := strings.Count(index, "]("+name+")"); links != 1 {
+			t.Errorf("docs/README.md lists %s %d times, want 1", name, links)
+		}
+	}
+}
+
+func TestNumbersOfConceptsAreRight(t *testing.T) {
+	t.Parallel()
+	page := nodetest.ReadFile(t, conceptsPage)
+	c := oneBy(t, nodetest.Block(t, conceptsPage, "limits.yaml"))
+	send := func(account string, times int) (allowed int, last nodetest.Decision) {
+		for range times {
+			_, answer := callAs(c, "8080", "/v1/decide", `{"method":"GET","path":"/orgs/acme/search","caller":{"account":"`+account+`"}}`)
+			if last = nodetest.Parse[nodetest.Decision](t, answer); last.Allowed {
+				allowed++
+			}
+		}
+		return allowed, last
+	}
+
+	rows := regexp.MustCompile(`(?m)^\| (\d+) \| (\d+) \| (\d+ \| \d+) \|`).FindAllStringSubmatch(page, -1)
+	same(t, "rows", fmt.Sprint(len(rows)), "5")
+	now := 0
+	for _, row := range rows {
+		second, _ := strconv.Atoi(row[1]) // both are digits
+		times, _ := strconv.Atoi(row[2])
+		c.Clock.Advance(time.Duration(second-now) * time.Second)
+		now = second
+		allowed, last := send("ann", times)
+		same(t, row[0], fmt.Sprint(allowed, " | ", last.Buckets[0].Remaining), row[3])
+	}
+
+	var minutes [2]int
+	for second := 0; second < 120; second += 6 {
+		allowed, _ := send("bob", 11)
+		minutes[second/60] += allowed
+		c.Clock.Advance(6 * time.Second)
+	}
+	if want := fmt.Sprintf("%d requests in the first minute, and %d in each minute after it", minutes[0], minutes[1]); !strings.Contains(page, want) {
+		t.Errorf("the page does not say: %s", want)
+	}
+}
+
+func TestGettingStartedWorks(t *testing.T) {
+	t.Parallel()
+	page, blocks := nodetest.ReadPage(t, startPage)
+	c := oneBy(t, nodetest.Block(t, startPage, "limits.yaml"))
+	same(t, "examples", fmt.Sprint(runExamples(t, c, blocks)), "1")
+
+	var answers []string
+	for range 4 {
+		_, answer := callAs(c, "8080", "/v1/decide", `{"method":"GET","path":"/","caller":{"ip":"127.0.0.1"}}`)
+		d := nodetest.Parse[nodetest.Decision](t, answer)
+		answers = append(answers, fmt.Sprint(d.Allowed, " ", d.Headers["Retry-After"]))
+	}
+	same(t, "answers", strings.Join(answers, ","), "true ,true ,true ,false 20")
+	if !strings.Contains(page, "`Retry-After: 20`") {
+		t.Error("the page names another Retry-After")
+	}
+}
+
+// The clients' tests run the examples of their pages.
+func TestGettingStartedHasTheCodeOfTheClients(t *testing.T) {
+	for _, language := range []string{"go", "js", "python"} {
+		tested := nodetest.ReadFile(t, "../../clients/"+language+"/README.md")
+		if language == "js" {
+			tested += nodetest.ReadFile(t, docs+"frameworks/javascript.md")
+		}
+		for line := range strings.Lines(nodetest.Block(t, startPage, "middleware-"+language)) {
+			if !strings.Contains(tested, "\n"+line) {
+				t.Errorf("the pages for %s lack the line %s", language, line)
+			}
+		}
+	}
+}
+
+func TestFirstPolicyForProxiesAdmitsAPageWith100Images(t *testing.T) {
+	t.Parallel()
+	rules := nodetest.ParsePolicy(t, nodetest.Block(t, proxiesPage, "limits.yaml"))
+	c := nodetest.Start(t, 1, rules, testclock.New(), func(c *daemon.Config) { c.ForwardAuth = true })
+	statuses := map[int]int{}
+	for i := range 100 {
+		url := fmt.Sprintf("http://%s/v1/forward-auth/images/%d.png", c.Nodes[0].Self().HTTP, i)
+		request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		request.Close = true
+		request.Header.Set("X-Forwarded-For", "203.0.113.7")
+		status, _ := nodetest.ReadAnswer(http.DefaultClient.Do(request))
+		statuses[status]++
+	}
+	same(t, "statuses", fmt.Sprint(statuses), "map[200:100]")
+}
