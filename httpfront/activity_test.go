@@ -9,13 +9,14 @@ import (
 
 	"weir/httpfront/activity"
 	"weir/ring"
+	"weir/tests/kit/fronttest"
 	"weir/tests/kit/testclock"
 )
 
 // pass moves the clocks of the nodes into the next step.
 func pass(nodes ...*node) {
 	for _, n := range nodes {
-		n.clock.Advance(activity.Step)
+		n.Clock.Advance(activity.Step)
 	}
 }
 
@@ -24,11 +25,11 @@ type counts struct{ Allowed, Refused, Degraded uint64 }
 
 // lately returns the answer of GET /v1/activity, with the counts of its last step and the sums
 // of all steps before.
-func (n *node) lately() (last, before counts, all activity.Activity) {
-	n.t.Helper()
-	r := n.send("GET", n.admin+"/v1/activity", "")
-	same(n.t, "/v1/activity", r.Status, 200)
-	a := parse[activity.Activity](n.t, r.Body)
+func lately(n *node) (last, before counts, all activity.Activity) {
+	n.T.Helper()
+	r := n.Send("GET", n.Admin+"/v1/activity", "")
+	same(n.T, "/v1/activity", r.Status, 200)
+	a := fronttest.Parse[activity.Activity](n.T, r.Body)
 	for i := range a.Allowed {
 		to := &before
 		if i == len(a.Allowed)-1 {
@@ -43,7 +44,7 @@ func (n *node) lately() (last, before counts, all activity.Activity) {
 
 // Each decision counts once, whichever bucket refuses. Peeks and errors do not count.
 func TestActivityCountsDecisions(t *testing.T) {
-	n := start(t, setup{rules: counted + "allowances: {greet: {r: {kind: bucket, key: account, limit: 1, window: 1h}}}\n"})
+	n := start(t, setup{Rules: counted + "allowances: {greet: {r: {kind: bucket, key: account, limit: 1, window: 1h}}}\n"})
 	plain := `{"route":"GET /plain","caller":{"account":"1"}}`
 	for _, body := range []string{
 		"[" + plain + "," + plain + "," + plain + "," + plain + "]", // two allowed, one refused by plain, one by global
@@ -52,15 +53,15 @@ func TestActivityCountsDecisions(t *testing.T) {
 		peek(plain), "[" + peek(plain) + "]",                        // nothing
 		`[{"rout":1}]`, // nothing
 	} {
-		n.decide(body)
+		n.Decide(body)
 	}
 	for _, action := range []string{"take", "take", "peek", "reset"} { // allowed, refused, nothing, nothing
-		same(t, action, n.send("POST", n.api+"/v1/allowances/greet", `{"action":"`+action+`","subject":{"account":"1"}}`).Status, 200)
+		same(t, action, n.Send("POST", n.API+"/v1/allowances/greet", `{"action":"`+action+`","subject":{"account":"1"}}`).Status, 200)
 	}
-	last, _, _ := n.lately()
+	last, _, _ := lately(n)
 	same(t, "in a step that is not over", last, counts{})
 	pass(n)
-	last, before, all := n.lately()
+	last, before, all := lately(n)
 	same(t, "last step", last, counts{Allowed: 4, Refused: 4})
 	same(t, "before", before, counts{})
 	same(t, "end", all.End, testclock.Epoch+5)
@@ -69,8 +70,8 @@ func TestActivityCountsDecisions(t *testing.T) {
 	if all.Minute.P99 == nil || *all.Minute.P99 <= 0 {
 		t.Error("calls took no time")
 	}
-	r := n.send("GET", n.admin+"/v1/top", "")
-	top := parse[activity.Top](t, r.Body)
+	r := n.Send("GET", n.Admin+"/v1/top", "")
+	top := fronttest.Parse[activity.Top](t, r.Body)
 	same(t, "callers", len(top.Callers), 1)
 	same(t, "refusals of the caller", top.Callers[0].Refused, 2)
 	if len(top.Callers[0].Hash) != 16 {
@@ -83,32 +84,32 @@ func TestActivityCountsDecisions(t *testing.T) {
 // Each node has the history of the whole cluster, also after another node has died.
 func TestActivityOfCluster(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
-		n1, n2 := w.pair(oneBucket)
+		n1, n2 := w.Pair(oneBucket)
 		ask := func(n *node, times int) {
 			for range times {
-				n.decide(`{"route":"GET /plain","caller":{"account":"1"}}`)
+				n.Decide(`{"route":"GET /plain","caller":{"account":"1"}}`)
 			}
 		}
 		ask(n1, 1)
 		ask(n2, 3)
 		pass(n1, n2)
 		for _, n := range []*node{n1, n2} {
-			last, _, all := n.lately()
+			last, _, all := lately(n)
 			same(t, "last step", last, counts{Allowed: 2, Refused: 2})
 			same(t, "members", len(all.Members), 2)
 			same(t, "decided by n1", all.Members[0].Decided, 1)
 			same(t, "decided by n2", all.Members[1].Decided, 3)
 			same(t, "missing", len(all.Missing), 0)
-			top := parse[activity.Top](t, n.send("GET", n.admin+"/v1/top", "").Body)
+			top := fronttest.Parse[activity.Top](t, n.Send("GET", n.Admin+"/v1/top", "").Body)
 			same(t, "callers", len(top.Callers), 1)
 			same(t, "refusals of the caller", top.Callers[0].Refused, 2)
 			same(t, "buckets", len(top.Buckets), 1)
 			same(t, "refusals of the bucket", top.Buckets[0], activity.Bucket{Name: "plain", Refused: 2})
 		}
-		w.net.Isolate("n2")
+		w.Net.Isolate("n2")
 		ask(n1, 1)
 		pass(n1)
-		last, before, all := n1.lately()
+		last, before, all := lately(n1)
 		same(t, "last step", last, counts{Refused: 1})
 		same(t, "before", before, counts{Allowed: 2, Refused: 2})
 		same(t, "missing", strings.Join(all.Missing, " "), "n2")
@@ -119,12 +120,12 @@ func TestActivityOfCluster(t *testing.T) {
 // Nodes fetch the history of the others by themselves, so they have it when one of them dies.
 func TestActivityOutlivesNode(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
-		n1, n2 := w.pair(oneBucket)
-		n2.decide(`{"route":"GET /plain","caller":{"account":"1"}}`)
+		n1, n2 := w.Pair(oneBucket)
+		n2.Decide(`{"route":"GET /plain","caller":{"account":"1"}}`)
 		pass(n1, n2)
 		time.Sleep(activity.Step + time.Second)
-		w.net.Isolate("n2")
-		_, _, all := n1.lately()
+		w.Net.Isolate("n2")
+		_, _, all := lately(n1)
 		same(t, "missing", strings.Join(all.Missing, " "), "n2")
 		same(t, "allowed", all.Allowed[len(all.Allowed)-1], 1)
 	})
@@ -134,16 +135,16 @@ func TestActivityOutlivesNode(t *testing.T) {
 // missing.
 func TestActivityWithErrorsOfMembers(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
-		two := setup{rules: oneBucket, members: []ring.Member{member("n1", ring.Active), member("n2", ring.Active)}}
-		n1 := w.start(two)
-		two.name = "n2"
-		n2 := w.newFront(two)
-		n2.cluster.HandleQueries("activity", func(context.Context, string) (string, error) { return "", errors.New("unknown") })
-		n2.join()
-		if answers := n2.cluster.QueryAll(t.Context(), "activity", "x"); len(answers) != 0 {
+		two := setup{Rules: oneBucket, Members: []ring.Member{member("n1", ring.Active), member("n2", ring.Active)}}
+		n1 := w.Start(two)
+		two.Name = "n2"
+		n2 := w.NewFront(two)
+		n2.Cluster.HandleQueries("activity", func(context.Context, string) (string, error) { return "", errors.New("unknown") })
+		n2.Join()
+		if answers := n2.Cluster.QueryAll(t.Context(), "activity", "x"); len(answers) != 0 {
 			t.Errorf("%v", answers)
 		}
-		_, _, all := n1.lately()
+		_, _, all := lately(n1)
 		same(t, "missing", strings.Join(all.Missing, " "), "n2")
 	})
 }

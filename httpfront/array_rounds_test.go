@@ -22,7 +22,7 @@ func TestElementsOfAnArrayShareTheirForwards(t *testing.T) {
 		checks = `"checks":[{"key":"k%d","limit":5,"window":"5s"}]}`
 	)
 	virtually(t, func(t *testing.T, w *world) {
-		n := w.together(backedUp(rules), "n1", "n2", "n3")[0]
+		n := w.Together(backedUp(rules), "n1", "n2", "n3")[0]
 		for _, c := range []struct {
 			what, path string
 			formats    []string
@@ -34,12 +34,12 @@ func TestElementsOfAnArrayShareTheirForwards(t *testing.T) {
 			}, 8},
 			{"allowances", "/v1/allowances/log_in", []string{`{"subject":{"email":"a%d@example.com"}}`}, 2},
 		} {
-			w.afterBeat()
-			before := n.cluster.RPC().Answered.Load()
+			w.AfterBeat()
+			before := n.Cluster.RPC().Answered.Load()
 			began := time.Now()
-			r := n.send("POST", n.api+c.path, arrayOf(256, c.formats...))
+			r := n.Send("POST", n.API+c.path, arrayOf(256, c.formats...))
 			t.Log(c.what, time.Since(began))
-			same(t, c.what+": forwards", n.cluster.RPC().Answered.Load()-before, c.forwards)
+			same(t, c.what+": forwards", n.Cluster.RPC().Answered.Load()-before, c.forwards)
 			same(t, c.what+": answers", strings.Count(r.Body, `"degraded":false`), 256)
 		}
 	})
@@ -62,15 +62,15 @@ allowances:
 	} {
 		var answers []string
 		virtually(t, func(t *testing.T, w *world) {
-			n, _ := w.withoutBackup(rules)
+			n, _ := w.WithoutBackup(rules)
 			for _, body := range bodies {
-				answer := n.send("POST", n.api+path, "["+body+"]").Body
+				answer := n.Send("POST", n.API+path, "["+body+"]").Body
 				answers = append(answers, answer[1:len(answer)-1])
 			}
 		})
 		virtually(t, func(t *testing.T, w *world) {
-			n, _ := w.withoutBackup(rules)
-			same(t, path, n.send("POST", n.api+path, "["+strings.Join(bodies, ",")+"]").Body, "["+strings.Join(answers, ",")+"]")
+			n, _ := w.WithoutBackup(rules)
+			same(t, path, n.Send("POST", n.API+path, "["+strings.Join(bodies, ",")+"]").Body, "["+strings.Join(answers, ",")+"]")
 		})
 	}
 }

@@ -6,7 +6,7 @@ import (
 )
 
 func TestAnswersElementsLikeSingleBodies(t *testing.T) {
-	n := start(t, setup{rules: `{version: 1, allowances: {log_in: {address: {kind: bucket, key: email, limit: 5, window: 15m}}}}`})
+	n := start(t, setup{Rules: `{version: 1, allowances: {log_in: {address: {kind: bucket, key: email, limit: 5, window: 15m}}}}`})
 	allowed := func(remaining, resetAfter string) string {
 		return `{"allowed":true,"degraded":false,"checks":[{"allowed":true,"limit":5,"remaining":` + remaining +
 			`,"retry_after":0,"reset_after":` + resetAfter + `,"never":false}]}`
@@ -25,15 +25,15 @@ func TestAnswersElementsLikeSingleBodies(t *testing.T) {
 		{"/v1/allowances/log_out", `[{}]`, []string{
 			`{"error":{"type":"about:blank","title":"Not Found","status":404,"detail":"the policy has no operation \"log_out\""}}`}},
 	} {
-		r := n.send("POST", n.api+c.path, c.body)
+		r := n.Send("POST", n.API+c.path, c.body)
 		same(t, c.path, r.Status, 200)
 		same(t, c.path, r.Body, "["+strings.Join(c.want, ",")+"]")
 	}
 }
 
 func TestLimitsLengthOfArrays(t *testing.T) {
-	n := start(t, setup{rules: noRules})
-	r := n.send("POST", n.api+"/v1/check", "["+strings.Repeat(" ", maxArrayBytes)+"]")
+	n := start(t, setup{Rules: noRules})
+	r := n.Send("POST", n.API+"/v1/check", "["+strings.Repeat(" ", maxArrayBytes)+"]")
 	same(t, "body", r.Body, `{"type":"about:blank","title":"Request Entity Too Large","status":413,"detail":"more than 262144 bytes in one array"}`)
 }
 
@@ -43,8 +43,8 @@ func TestArrayTakesEmailBucketsInOrder(t *testing.T) {
 	for _, owner := range []string{"n1", "n2"} {
 		var requests, answers []string
 		virtually(t, func(t *testing.T, w *world) {
-			n, _ := w.withoutBackup(callerAndEmail("deny"))
-			near, far, x := n.account("n1"), n.account("n2"), n.email(owner)
+			n, _ := w.WithoutBackup(callerAndEmail("deny"))
+			near, far, x := n.Account("n1"), n.Account("n2"), emailOwnedBy(n, owner)
 			const y = "y@example.org"
 			for _, c := range []struct {
 				request string
@@ -59,7 +59,7 @@ func TestArrayTakesEmailBucketsInOrder(t *testing.T) {
 				{mailOf(far, y), true},
 				{mailOf("another", y), false},
 			} {
-				answer := n.decide(c.request)
+				answer := n.Decide(c.request)
 				if allowed := strings.HasPrefix(answer, `{"allowed":true`); allowed != c.allowed {
 					t.Errorf("%s: %s", c.request, answer)
 				}
@@ -67,8 +67,8 @@ func TestArrayTakesEmailBucketsInOrder(t *testing.T) {
 			}
 		})
 		virtually(t, func(t *testing.T, w *world) {
-			n, _ := w.withoutBackup(callerAndEmail("deny"))
-			same(t, "as an array", n.decide("["+strings.Join(requests, ",")+"]"), "["+strings.Join(answers, ",")+"]")
+			n, _ := w.WithoutBackup(callerAndEmail("deny"))
+			same(t, "as an array", n.Decide("["+strings.Join(requests, ",")+"]"), "["+strings.Join(answers, ",")+"]")
 		})
 	}
 }

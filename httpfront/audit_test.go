@@ -8,7 +8,7 @@ import (
 // changesInLog returns the attributes of the lines about operators' changes.
 func (n team) changesInLog() string {
 	var changes []string
-	for line := range strings.Lines(n.log.String()) {
+	for line := range strings.Lines(n.Log.String()) {
 		if _, attributes, ok := strings.Cut(line, `msg="counts are changed, as an operator asked" `); ok {
 			changes = append(changes, attributes)
 		}
@@ -47,7 +47,7 @@ routes:
   ANY /files/:org/*: [pages]
   "*": []
 `
-	n := team{start(t, setup{rules: rules, tokens: teamTokens})}
+	n := team{start(t, setup{Rules: rules, Tokens: teamTokens})}
 	const ofA = `,"params":{"org":"a"}`
 	for fields, want := range map[string]int{
 		`"/orgs/a/search"`:                       200,

@@ -21,12 +21,12 @@ func BenchmarkDecideCall(b *testing.B) {
 		batch int
 	}{{"allowed/decisions=1", 1e9, 1}, {"allowed/decisions=100", 1e9, 100}, {"refused/decisions=1", 1, 1}, {"refused/decisions=100", 1, 100}} {
 		b.Run(c.name, func(b *testing.B) {
-			n := start(b, setup{rules: fmt.Sprintf(`
+			n := start(b, setup{Rules: fmt.Sprintf(`
 version: 1
 global: {limit: 1000000000, window: 1h}
 buckets: {"guild:emojis:list::guild_id": {limit: %d, window: 1h}}
 routes: {"GET /guilds/:guild_id/emojis": ["guild:emojis:list::guild_id"]}
-`, c.limit), change: func(c *cluster.Config) { c.Replicas = 0 }})
+`, c.limit), Change: func(c *cluster.Config) { c.Replicas = 0 }})
 			bodies := make([][]byte, keys/c.batch)
 			r := &server.Request{Context: context.Background()}
 			for i := range bodies {
@@ -40,14 +40,14 @@ routes: {"GET /guilds/:guild_id/emojis": ["guild:emojis:list::guild_id"]}
 				}
 				for range 2 { // the first call takes the only unit, the second one is refused for the first time
 					r.Body = bodies[i]
-					n.front.decide(r)
+					n.Front.(*Front).decide(r)
 				}
 			}
 			refused := []byte(`"allowed":false`)
 			b.ReportAllocs()
 			for i := 0; b.Loop(); i++ {
 				r.Body = bodies[i%len(bodies)]
-				if a := n.front.decide(r); a.Status != 200 || bytes.Contains(a.Body, refused) != (c.limit == 1) {
+				if a := n.Front.(*Front).decide(r); a.Status != 200 || bytes.Contains(a.Body, refused) != (c.limit == 1) {
 					b.Fatalf("%d: %s", a.Status, a.Body)
 				}
 			}
@@ -58,7 +58,7 @@ routes: {"GET /guilds/:guild_id/emojis": ["guild:emojis:list::guild_id"]}
 // BenchmarkCheckCall measures the same for generic limits: one, two that need a peek before the
 // take, and two of one group.
 func BenchmarkCheckCall(b *testing.B) {
-	n := start(b, setup{rules: noRules, change: func(c *cluster.Config) { c.Replicas = 0 }})
+	n := start(b, setup{Rules: noRules, Change: func(c *cluster.Config) { c.Replicas = 0 }})
 	const check = `{"key":"tenant:%012d","limit":1000000000,"window":"100h","cost":1%s}`
 	for _, c := range []struct {
 		name  string
@@ -82,7 +82,7 @@ func BenchmarkCheckCall(b *testing.B) {
 			b.ReportAllocs()
 			for i := 0; b.Loop(); i++ {
 				r.Body = bodies[i%len(bodies)]
-				if a := n.front.check(r); a.Status != 200 || !bytes.HasPrefix(a.Body, []byte(`{"allowed":true,"degraded":false`)) {
+				if a := n.Front.(*Front).check(r); a.Status != 200 || !bytes.HasPrefix(a.Body, []byte(`{"allowed":true,"degraded":false`)) {
 					b.Fatalf("%d: %s", a.Status, a.Body)
 				}
 			}

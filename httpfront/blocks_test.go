@@ -23,9 +23,9 @@ allowances: {greet: {r: {kind: bucket, key: account, limit: 9, window: 9s}}}
 `
 
 // post posts to the admin listener, and returns status and body.
-func (n *node) post(path, body string) string {
-	n.t.Helper()
-	r := n.sendAs("POST", n.admin+path, body, "Content-Type", "application/json")
+func post(n *node, path, body string) string {
+	n.T.Helper()
+	r := n.SendAs("POST", n.Admin+path, body, "Content-Type", "application/json")
 	return fmt.Sprint(r.Status, " ", strings.TrimSuffix(r.Body, "\n"))
 }
 
@@ -46,7 +46,7 @@ func blockedFor(whole, rest, buckets string) string {
 }
 
 func TestBlockedCaller(t *testing.T) {
-	n := start(t, setup{rules: blockable})
+	n := start(t, setup{Rules: blockable})
 	one := hashOf(t, policy.Caller{Account: "1001"})
 	const (
 		ask    = `{"route":"GET /plain","caller":{"account":"1001"}}`
@@ -58,47 +58,47 @@ func TestBlockedCaller(t *testing.T) {
 			`{"bucket":"plain","allowed":true,"limit":2,"remaining":1,"retry_after":0,"reset_after":5}]}`
 		free = `{"allowed":true,"headers":{},"effects":[],"degraded":false,"buckets":[]}`
 	)
-	same(t, "blocked", n.post("/v1/block", `{"caller":{"account":"1001"},"for":"1h","reason":"spam","by":"anna"}`),
+	same(t, "blocked", post(n, "/v1/block", `{"caller":{"account":"1001"},"for":"1h","reason":"spam","by":"anna"}`),
 		`200 {"caller_hash":"`+one+`","retry_after":3600,"ends_at":"2026-01-01T01:00:00Z","reason":"spam","by":"anna","unreached":0}`)
-	same(t, "refused", n.decide(ask), strings.Replace(blockedFor("3600", "3600", ""), english, "You have reached your limit. Please try again later.", 1))
-	n.clock.Advance(1500500 * time.Microsecond)
-	same(t, "the rest", n.decide(ask), blockedFor("3599", "3598.5", ""))
-	same(t, "a look", n.decide(look), blockedFor("3599", "3598.5", unused))
-	same(t, "with an e-mail address", n.decide(`{"route":"POST /mail","email":"a@b.c","caller":{"account":"1001"}}`), blockedFor("3599", "3598.5", ""))
-	same(t, "listed", n.send("GET", n.admin+"/v1/blocks", "").Body,
+	same(t, "refused", n.Decide(ask), strings.Replace(blockedFor("3600", "3600", ""), english, "You have reached your limit. Please try again later.", 1))
+	n.Clock.Advance(1500500 * time.Microsecond)
+	same(t, "the rest", n.Decide(ask), blockedFor("3599", "3598.5", ""))
+	same(t, "a look", n.Decide(look), blockedFor("3599", "3598.5", unused))
+	same(t, "with an e-mail address", n.Decide(`{"route":"POST /mail","email":"a@b.c","caller":{"account":"1001"}}`), blockedFor("3599", "3598.5", ""))
+	same(t, "listed", n.Send("GET", n.Admin+"/v1/blocks", "").Body,
 		`{"blocks":[{"caller_hash":"`+one+`","retry_after":3598.5,"ends_at":"2026-01-01T01:00:00Z","reason":"spam","by":"anna"}]}`+"\n")
 
 	// Rules that come before a block, and callers that it does not affect.
-	same(t, "a route without bucket", n.decide(`{"route":"GET /none","caller":{"account":"1001"}}`), free)
-	same(t, "bypass", n.decide(`{"route":"GET /plain","caller":{"account":"1001","flags":["FREE"]}}`), free)
-	same(t, "an operation", n.send("POST", n.api+"/v1/allowances/greet", `{"subject":{"account":"1001"}}`).Body,
+	same(t, "a route without bucket", n.Decide(`{"route":"GET /none","caller":{"account":"1001"}}`), free)
+	same(t, "bypass", n.Decide(`{"route":"GET /plain","caller":{"account":"1001","flags":["FREE"]}}`), free)
+	same(t, "an operation", n.Send("POST", n.API+"/v1/allowances/greet", `{"subject":{"account":"1001"}}`).Body,
 		`{"allowed":true,"headers":{},"effects":[],"degraded":false,"buckets":[{"bucket":"greet/r","allowed":true,"limit":9,"remaining":8,"retry_after":0,"reset_after":1}]}`)
-	same(t, "among others, another credential", n.decide(`[`+ask+`,{"route":"GET /plain","caller":{"account":"1001","credential":"admin_api_key"}},`+look+`,`+ask+`]`),
+	same(t, "among others, another credential", n.Decide(`[`+ask+`,{"route":"GET /plain","caller":{"account":"1001","credential":"admin_api_key"}},`+look+`,`+ask+`]`),
 		`[`+blockedFor("3599", "3598.5", "")+`,`+used+`,`+blockedFor("3599", "3598.5", unused)+`,`+blockedFor("3599", "3598.5", "")+`]`)
-	same(t, "metrics", n.scrape("weir_block", "weir_decisions_total{bucket=\"plain\""),
+	same(t, "metrics", n.Scrape("weir_block", "weir_decisions_total{bucket=\"plain\""),
 		"weir_blocked_total 5\nweir_blocks 1\nweir_blocks_started_total{bucket=\"\"} 0\n"+
 			"weir_decisions_total{bucket=\"plain\",outcome=\"allowed\"} 1\nweir_decisions_total{bucket=\"plain\",outcome=\"refused\"} 0\n")
 
-	n.clock.Advance(time.Hour - 1500500*time.Microsecond)
-	same(t, "over, and nothing was spent", n.decide(ask), used)
-	same(t, "nobody", n.send("GET", n.admin+"/v1/blocks", "").Body, `{"blocks":[]}`+"\n")
-	same(t, "the log tells of the account", strings.Contains(n.log.String(), "1001"), false)
+	n.Clock.Advance(time.Hour - 1500500*time.Microsecond)
+	same(t, "over, and nothing was spent", n.Decide(ask), used)
+	same(t, "nobody", n.Send("GET", n.Admin+"/v1/blocks", "").Body, `{"blocks":[]}`+"\n")
+	same(t, "the log tells of the account", strings.Contains(n.Log.String(), "1001"), false)
 	want := `level=INFO msg="a caller is blocked" caller_hash=` + one + ` for=1h0m0s reason=spam by=anna verified=false unreached=0`
-	same(t, "the log has "+want, strings.Contains(n.log.String(), want), true)
+	same(t, "the log has "+want, strings.Contains(n.Log.String(), want), true)
 }
 
 // Unblocking takes effect at once, however the caller is named. It also succeeds if the caller
 // was not blocked.
 func TestUnblock(t *testing.T) {
-	n := start(t, setup{rules: blockable, members: []ring.Member{member("n1", ring.Active), member("n2", ring.Failed)}})
+	n := start(t, setup{Rules: blockable, Members: []ring.Member{member("n1", ring.Active), member("n2", ring.Failed)}})
 	network := hashOf(t, policy.Caller{IP: "2001:db8::1"})
 	const ask = `{"route":"GET /plain","action":"peek","caller":{"ip":"2001:db8::7"}}`
-	allowed := func() bool { return strings.HasPrefix(n.decide(ask), `{"allowed":true,`) }
-	same(t, "blocked by its hash", n.post("/v1/block", `{"caller_hash":"`+network+`","for":"30d"}`),
+	allowed := func() bool { return strings.HasPrefix(n.Decide(ask), `{"allowed":true,`) }
+	same(t, "blocked by its hash", post(n, "/v1/block", `{"caller_hash":"`+network+`","for":"30d"}`),
 		`200 {"caller_hash":"`+network+`","retry_after":2592000,"ends_at":"2026-01-31T00:00:00Z","reason":"","by":"127.0.0.1","unreached":1}`)
 	same(t, "allowed", allowed(), false)
 	for _, was := range []string{"true", "false"} {
-		same(t, "let go", n.post("/v1/unblock", `{"caller":{"ip":"2001:db8::2"}}`),
+		same(t, "let go", post(n, "/v1/unblock", `{"caller":{"ip":"2001:db8::2"}}`),
 			`200 {"caller_hash":"`+network+`","was_blocked":`+was+`,"unreached":1}`)
 		same(t, "allowed", allowed(), true)
 	}
@@ -106,18 +106,18 @@ func TestUnblock(t *testing.T) {
 
 // A list of blocks has one text for both, of at most 128 bytes.
 func TestLongReasonCutsOperator(t *testing.T) {
-	n := start(t, setup{rules: blockable})
+	n := start(t, setup{Rules: blockable})
 	for _, c := range []struct {
 		reason int
 		by     string
 	}{{120, "anna é"}, {121, "anna "}, {126, "a"}, {127, ""}, {128, ""}} {
-		got := n.post("/v1/block", fmt.Sprintf(`{"caller":{"account":"1"},"for":"1h","reason":%q,"by":"anna é"}`, strings.Repeat("x", c.reason)))
+		got := post(n, "/v1/block", fmt.Sprintf(`{"caller":{"account":"1"},"for":"1h","reason":%q,"by":"anna é"}`, strings.Repeat("x", c.reason)))
 		same(t, fmt.Sprint(c.reason), strings.Contains(got, `x","by":"`+c.by+`",`), true)
 	}
 }
 
 func TestBadBlocks(t *testing.T) {
-	n := start(t, setup{rules: blockable})
+	n := start(t, setup{Rules: blockable})
 	for _, bad := range []struct{ path, body, field, detail string }{
 		{"block", `{"caller":{"account":"1"},"for":"1h","until":"x"}`, "until", "unknown member"},
 		{"block", `{"caller":{"acount":"1"},"for":"1h"}`, "caller.acount", "unknown member"},
@@ -142,30 +142,30 @@ func TestBadBlocks(t *testing.T) {
 		{"unblock", `{}`, "caller", "give a caller, or caller_hash"},
 		{"unblock", `{"caller":{"account":"1"},"for":"1h"}`, "for", "unknown member"},
 	} {
-		same(t, bad.path+" "+bad.body, n.post("/v1/"+bad.path, bad.body),
+		same(t, bad.path+" "+bad.body, post(n, "/v1/"+bad.path, bad.body),
 			`400 {"type":"about:blank","title":"Bad Request","status":400,"detail":"`+bad.detail+`","field":"`+bad.field+`"}`)
 	}
-	same(t, "nobody", n.send("GET", n.admin+"/v1/blocks", "").Body, `{"blocks":[]}`+"\n")
-	same(t, "the log", strings.Contains(n.log.String(), "block"), false)
+	same(t, "nobody", n.Send("GET", n.Admin+"/v1/blocks", "").Body, `{"blocks":[]}`+"\n")
+	same(t, "the log", strings.Contains(n.Log.String(), "block"), false)
 }
 
 func TestRefusesMoreThan4096Blocks(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
-		n1, n2 := w.pair(blockable)
-		now := w.clock.Nanoseconds()
+		n1, n2 := w.Pair(blockable)
+		now := w.Clock.Nanoseconds()
 		ends := now + int64(time.Hour)
 		all := make([]blocks.Entry, blocks.MaxEntries)
 		for i := range all {
 			all[i] = blocks.Entry{Caller: uint64(i + 1), Change: blocks.Change{At: now, By: 1}, Until: ends, KeepUntil: ends}
 		}
-		n2.cluster.QueryAll(t.Context(), "blocks", new(blocks.Set).Encode(all, now)) // as a node sends its blocks
-		same(t, "one more", n1.post("/v1/block", `{"caller":{"account":"1"},"for":"1h"}`),
+		n2.Cluster.QueryAll(t.Context(), "blocks", new(blocks.Set).Encode(all, now)) // as a node sends its blocks
+		same(t, "one more", post(n1, "/v1/block", `{"caller":{"account":"1"},"for":"1h"}`),
 			`503 {"type":"about:blank","title":"Service Unavailable","status":503,"detail":"4096 callers are blocked already"}`)
 	})
 }
 
 func TestBlockBeforeReady(t *testing.T) {
-	n := start(t, setup{rules: blockable, notReady: true})
-	same(t, "answer", n.post("/v1/block", `{"caller":{"account":"1"},"for":"1h"}`),
+	n := start(t, setup{Rules: blockable, NotReady: true})
+	same(t, "answer", post(n, "/v1/block", `{"caller":{"account":"1"},"for":"1h"}`),
 		`503 {"type":"about:blank","title":"Service Unavailable","status":503,"detail":"this node is not ready to decide"}`)
 }

@@ -14,16 +14,16 @@ import (
 	"weir/policy"
 )
 
-// key returns a key whose bucket the member owns. Each number has its own.
-func (n *node) key(owner string, number int) string {
-	n.t.Helper()
-	return n.find(func(name string) bool {
-		check, err := n.keys.Check(&policy.Limit{Key: name, Limit: 1, Window: "1s"})
+// keyOwnedBy returns a key whose bucket the member owns. Each number has its own.
+func keyOwnedBy(n *node, owner string, number int) string {
+	n.T.Helper()
+	return n.Find(func(name string) bool {
+		check, err := n.Keys.Check(&policy.Limit{Key: name, Limit: 1, Window: "1s"})
 		if err != nil {
-			n.t.Fatal(err)
+			n.T.Fatal(err)
 		}
-		at, _ := n.cluster.View().Owner(check.Partition)
-		if n.cluster.View().Members()[at].Name != owner {
+		at, _ := n.Cluster.View().Owner(check.Partition)
+		if n.Cluster.View().Members()[at].Name != owner {
 			return false
 		}
 		number--
@@ -32,10 +32,10 @@ func (n *node) key(owner string, number int) string {
 }
 
 // keyAt returns a key whose bucket has that owner and that backup.
-func (n *node) keyAt(owner, backup string) string {
-	return n.find(func(name string) bool {
-		check, err := n.keys.Check(&policy.Limit{Key: name, Limit: 1, Window: "1s"})
-		view := n.cluster.View()
+func keyAt(n *node, owner, backup string) string {
+	return n.Find(func(name string) bool {
+		check, err := n.Keys.Check(&policy.Limit{Key: name, Limit: 1, Window: "1s"})
+		view := n.Cluster.View()
 		first, _ := view.Owner(check.Partition)
 		second, _ := view.Replica(check.Partition)
 		return err == nil && view.Members()[first].Name == owner && view.Members()[second].Name == backup
@@ -61,12 +61,12 @@ func TestChecksWithOneOwnerLost(t *testing.T) {
 		{"local", degraded(true, taken, taken), degraded(true, twice, twice), degraded(true, twice), twice, untouched},
 	} {
 		virtually(t, func(t *testing.T, w *world) {
-			n := w.widowed(callerAndEmail(c.onUnreachable))
-			near, far := n.key("n1", 0), n.key("n2", 0)
+			n := w.Widowed(callerAndEmail(c.onUnreachable))
+			near, far := keyOwnedBy(n, "n1", 0), keyOwnedBy(n, "n2", 0)
 			one := func(key, cost string) string {
 				return fmt.Sprintf(`{"key":%q,"limit":5,"window":"5s","cost":%s}`, key, cost)
 			}
-			n.calls(
+			callsOf(n,
 				called{"check", `{"checks":[` + one(near, "1") + `,` + one(far, "1") + `]}`, c.first},
 				called{"check", `{"checks":[` + one(near, "1") + `,` + one(far, "1") + `]}`, c.second},
 				called{"check", `{"checks":[` + one(near, "0") + `]}`, checked(true, c.left)},
@@ -90,13 +90,13 @@ func TestChecksOfFreeAndImpossibleCosts(t *testing.T) {
 		{"deny", "6", `"allowed":false,"reason":"bucket"`, 5}, {"allow", "6", `"allowed":false,"reason":"bucket"`, 5},
 	} {
 		virtually(t, func(t *testing.T, w *world) {
-			n := w.widowed(callerAndEmail(c.onUnreachable))
-			near, far := n.key("n1", 0), n.key("n2", 0)
-			answer := n.send("POST", n.api+"/v1/check", fmt.Sprintf(`{"checks":[{"key":%q,"limit":5,"window":"5s"},{"key":%q,"limit":5,"window":"5s","cost":%s}]}`, near, far, c.cost)).Body
+			n := w.Widowed(callerAndEmail(c.onUnreachable))
+			near, far := keyOwnedBy(n, "n1", 0), keyOwnedBy(n, "n2", 0)
+			answer := n.Send("POST", n.API+"/v1/check", fmt.Sprintf(`{"checks":[{"key":%q,"limit":5,"window":"5s"},{"key":%q,"limit":5,"window":"5s","cost":%s}]}`, near, far, c.cost)).Body
 			if want := `{` + c.want + `,"degraded":true,`; !strings.HasPrefix(answer, want) {
 				t.Errorf("%s, cost %s: got %s", c.onUnreachable, c.cost, answer)
 			}
-			n.calls(called{"check", fmt.Sprintf(`{"checks":[{"key":%q,"limit":5,"window":"5s","cost":0}]}`, near),
+			callsOf(n, called{"check", fmt.Sprintf(`{"checks":[{"key":%q,"limit":5,"window":"5s","cost":0}]}`, near),
 				checked(true, oneChecked(true, 5, c.left, "0", fmt.Sprint(5-c.left)))})
 		})
 	}
@@ -111,12 +111,12 @@ func TestGroupOfChecksCostsOneHop(t *testing.T) {
 		check := func(key, more string) string {
 			return fmt.Sprintf(`{"key":%q,"limit":5,"window":"5s"%s}`, key, more)
 		}
-		n, _ := w.withoutBackup(noRules)
-		near, far := n.key("n1", 0), n.key("n2", 0)
-		group := n.find(func(name string) bool {
-			c, err := n.keys.Check(&policy.Limit{Key: "k", Group: name, Limit: 1, Window: "1s"})
-			at, _ := n.cluster.View().Owner(c.Partition)
-			return err == nil && n.cluster.View().Members()[at].Name == "n2"
+		n, _ := w.WithoutBackup(noRules)
+		near, far := keyOwnedBy(n, "n1", 0), keyOwnedBy(n, "n2", 0)
+		group := n.Find(func(name string) bool {
+			c, err := n.Keys.Check(&policy.Limit{Key: "k", Group: name, Limit: 1, Window: "1s"})
+			at, _ := n.Cluster.View().Owner(c.Partition)
+			return err == nil && n.Cluster.View().Members()[at].Name == "n2"
 		})
 		for _, c := range []struct{ body, want string }{
 			{check(near, ""), calls(1, 0)},
@@ -125,11 +125,11 @@ func TestGroupOfChecksCostsOneHop(t *testing.T) {
 			{check(near, "") + "," + check(far, ""), calls(3, 4)},
 			{check(near, `,"cost":0`) + "," + check(far, `,"cost":0`), calls(4, 5)},
 		} {
-			r := n.send("POST", n.api+"/v1/check", `{"checks":[`+c.body+`]}`)
+			r := n.Send("POST", n.API+"/v1/check", `{"checks":[`+c.body+`]}`)
 			if !strings.HasPrefix(r.Body, `{"allowed":true,"degraded":false,`) {
 				t.Errorf("%s: %s", c.body, r.Body)
 			}
-			same(t, c.body, n.scrape("weir_calls_total"), c.want)
+			same(t, c.body, n.Scrape("weir_calls_total"), c.want)
 		}
 	})
 }
@@ -137,15 +137,15 @@ func TestGroupOfChecksCostsOneHop(t *testing.T) {
 // A refund on one node admits callers on the others at once, though these cache refusals.
 func TestRefundEndsCachedRefusals(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
-		n1, n2 := w.pair(oneBucket)
-		body := fmt.Sprintf(`{"checks":[{"key":%q,"limit":1,"window":"1h"}]}`, n1.key("n2", 0))
+		n1, n2 := w.Pair(oneBucket)
+		body := fmt.Sprintf(`{"checks":[{"key":%q,"limit":1,"window":"1h"}]}`, keyOwnedBy(n1, "n2", 0))
 		full, left := checked(false, oneChecked(false, 1, 0, "3600", "3600")), checked(true, oneChecked(true, 1, 0, "0", "3600"))
 		for range 3 {
-			n1.calls(called{"check", body, left})
+			callsOf(n1, called{"check", body, left})
 			for range 5 {
-				n1.calls(called{"check", body, full})
+				callsOf(n1, called{"check", body, full})
 			}
-			n2.calls(called{"refund", body, checked(true, oneChecked(true, 1, 1, "0", "0"))})
+			callsOf(n2, called{"refund", body, checked(true, oneChecked(true, 1, 1, "0", "0"))})
 		}
 	})
 }
@@ -154,40 +154,40 @@ func TestRefundEndsCachedRefusals(t *testing.T) {
 // meanwhile.
 func TestRefundIsSentOnce(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
-		nodes := w.together(backedUp(oneBucket), "n1", "n2", "n3")
+		nodes := w.Together(backedUp(oneBucket), "n1", "n2", "n3")
 		n1, n3 := nodes[0], nodes[2]
-		key := n1.keyAt("n2", "n3")
+		key := keyAt(n1, "n2", "n3")
 		body := func(cost int) string {
 			return fmt.Sprintf(`{"checks":[{"key":%q,"limit":1,"window":"8000h","cost":%d}]}`, key, cost)
 		}
 		taken := checked(true, oneChecked(true, 1, 0, "0", "28800000"))
-		n1.calls(called{"check", body(1), taken})
+		callsOf(n1, called{"check", body(1), taken})
 		time.Sleep(timing.Beat)
-		time.AfterFunc(5*hop/2, func() { w.net.Cut("n1", "n2") })
-		defer w.net.Heal("n1", "n2")
+		time.AfterFunc(5*hop/2, func() { w.Net.Cut("n1", "n2") })
+		defer w.Net.Heal("n1", "n2")
 		var other sync.WaitGroup
 		other.Go(func() {
 			time.Sleep(50 * time.Millisecond)
-			n3.calls(called{"check", body(1), taken})
+			callsOf(n3, called{"check", body(1), taken})
 		})
-		n1.calls(called{"refund", body(5), `{"allowed":true,"degraded":true,"checks":[` + oneChecked(true, 1, 0, "0", "0") + `]}`})
+		callsOf(n1, called{"refund", body(5), `{"allowed":true,"degraded":true,"checks":[` + oneChecked(true, 1, 0, "0", "0") + `]}`})
 		other.Wait()
-		n3.calls(called{"check", body(1), checked(false, oneChecked(false, 1, 0, "28800000", "28800000"))})
+		callsOf(n3, called{"check", body(1), checked(false, oneChecked(false, 1, 0, "28800000", "28800000"))})
 	})
 }
 
 // The holder applies a charge, but its answer is lost.
 func TestChargeIsSentOnce(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
-		nodes := w.together(backedUp(oneBucket), "n1", "n2", "n3")
+		nodes := w.Together(backedUp(oneBucket), "n1", "n2", "n3")
 		n1, n3 := nodes[0], nodes[2]
-		body := fmt.Sprintf(`{"checks":[{"key":%q,"limit":10,"window":"10h","cost":3}]}`, n1.keyAt("n2", "n3"))
-		n1.calls(called{"charge", body, checked(true, oneChecked(true, 10, 7, "0", "10800"))})
+		body := fmt.Sprintf(`{"checks":[{"key":%q,"limit":10,"window":"10h","cost":3}]}`, keyAt(n1, "n2", "n3"))
+		callsOf(n1, called{"charge", body, checked(true, oneChecked(true, 10, 7, "0", "10800"))})
 		time.Sleep(timing.Beat)
-		time.AfterFunc(3*hop/2, func() { w.net.Cut("n1", "n2") })
-		defer w.net.Heal("n1", "n2")
-		n1.calls(called{"charge", body, `{"allowed":true,"degraded":true,"checks":[` + oneChecked(true, 10, 0, "0", "0") + `]}`})
-		n3.calls(called{"peek", body, checked(true, oneChecked(true, 10, 4, "0", "21600"))})
+		time.AfterFunc(3*hop/2, func() { w.Net.Cut("n1", "n2") })
+		defer w.Net.Heal("n1", "n2")
+		callsOf(n1, called{"charge", body, `{"allowed":true,"degraded":true,"checks":[` + oneChecked(true, 10, 0, "0", "0") + `]}`})
+		callsOf(n3, called{"peek", body, checked(true, oneChecked(true, 10, 4, "0", "21600"))})
 	})
 }
 
@@ -216,10 +216,10 @@ func (c *crowd) ask(n *node, random *rand.Rand, until time.Time) {
 			checks = append(checks, fmt.Sprintf(`{"key":%q,"limit":%d,"window":"8000h","cost":%d}`, key, crowdLimit, cost[key]))
 		}
 		began := time.Now()
-		a := n.front.check(&server.Request{Context: n.t.Context(), Body: []byte(`{"checks":[` + strings.Join(checks, ",") + `]}`)})
+		a := n.Front.(*Front).check(&server.Request{Context: n.T.Context(), Body: []byte(`{"checks":[` + strings.Join(checks, ",") + `]}`)})
 		var answer struct{ Allowed bool }
 		if err := json.Unmarshal(a.Body, &answer); err != nil || a.Status != 200 {
-			n.t.Errorf("HTTP %d: %s", a.Status, a.Body)
+			n.T.Errorf("HTTP %d: %s", a.Status, a.Body)
 		}
 		c.mu.Lock()
 		for key, units := range cost {
@@ -242,16 +242,16 @@ func (c *crowd) ask(n *node, random *rand.Rand, until time.Time) {
 // dead node may lack the takes since its last batch to the backup.
 func TestNodeDiesDuringChecks(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
-		nodes := w.together(backedUp(oneBucket), "n1", "n2", "n3")
+		nodes := w.Together(backedUp(oneBucket), "n1", "n2", "n3")
 		c := &crowd{died: time.Now().Add(300 * time.Millisecond), spent: map[string]int64{}, late: map[string]int64{}, torn: map[string]int64{}}
 		owners := map[string]string{}
 		for _, owner := range []string{"n1", "n2", "n3"} {
 			for i := range 3 {
-				key := nodes[0].key(owner, i)
+				key := keyOwnedBy(nodes[0], owner, i)
 				c.keys, owners[key] = append(c.keys, key), owner
 			}
 		}
-		time.AfterFunc(time.Until(c.died), func() { w.net.Crash("n2") })
+		time.AfterFunc(time.Until(c.died), func() { w.Net.Crash("n2") })
 		var callers sync.WaitGroup
 		for i := range 16 {
 			callers.Go(func() {
@@ -260,7 +260,7 @@ func TestNodeDiesDuringChecks(t *testing.T) {
 		}
 		callers.Wait()
 		for _, key := range c.keys {
-			r := nodes[0].send("POST", nodes[0].api+"/v1/check", fmt.Sprintf(`{"checks":[{"key":%q,"limit":%d,"window":"8000h","cost":0}]}`, key, crowdLimit))
+			r := nodes[0].Send("POST", nodes[0].API+"/v1/check", fmt.Sprintf(`{"checks":[{"key":%q,"limit":%d,"window":"8000h","cost":0}]}`, key, crowdLimit))
 			var answer struct{ Checks []struct{ Remaining int64 } }
 			if err := json.Unmarshal([]byte(r.Body), &answer); err != nil || len(answer.Checks) != 1 {
 				t.Fatal(r.Body)
@@ -274,6 +274,6 @@ func TestNodeDiesDuringChecks(t *testing.T) {
 				t.Errorf("%s of %s: %d are spent, want %d, but for %d less or %d more", key, owners[key], spent, c.spent[key], c.late[key], c.torn[key])
 			}
 		}
-		t.Log(nodes[0].scrape("weir_undone"), nodes[2].scrape("weir_undone"))
+		t.Log(nodes[0].Scrape("weir_undone"), nodes[2].Scrape("weir_undone"))
 	})
 }

@@ -31,11 +31,11 @@ func FuzzCheck(f *testing.F) {
 	for _, seed := range checkSeeds {
 		f.Add([]byte(seed))
 	}
-	n := newFront(f, setup{rules: noRules})
-	n.open()
-	n.answer(f, n.front.check, []byte(checkSeeds[0])) // allocate everything that is reused
+	n := newFront(f, setup{Rules: noRules})
+	n.Open()
+	answerOf(n, f, n.Front.(*Front).check, []byte(checkSeeds[0])) // allocate everything that is reused
 	f.Fuzz(func(t *testing.T, body []byte) {
-		a := n.answer(t, n.front.check, body)
+		a := answerOf(n, t, n.Front.(*Front).check, body)
 		body = bytes.TrimPrefix(body, []byte("\ufeff"))
 		var asked, answered struct {
 			Allowed *bool

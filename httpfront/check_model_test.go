@@ -65,7 +65,7 @@ func (m model) call(action, mode string, checks []modelled) (allowed []bool, lef
 
 // Random actions in both modes have the answers of the model.
 func TestChecksAgreeWithModel(t *testing.T) {
-	n := start(t, setup{rules: noRules})
+	n := start(t, setup{Rules: noRules})
 	run := 0
 	rapid.Check(t, func(t *rapid.T) {
 		run++ // each run has its own buckets
@@ -97,7 +97,7 @@ func TestChecksAgreeWithModel(t *testing.T) {
 					Remaining int64
 				}
 			}
-			a := n.front.check(&server.Request{Context: t.Context(), Body: body})
+			a := n.Front.(*Front).check(&server.Request{Context: t.Context(), Body: body})
 			if err := json.Unmarshal(a.Body, &answer); err != nil || len(answer.Checks) != len(checks) {
 				t.Fatalf("%s: %s", body, a.Body)
 			}

@@ -13,18 +13,18 @@ const noRules = "version: 1\n"
 // called is a call with the expected answer. An action in place of the path goes to /v1/check.
 type called struct{ path, body, want string }
 
-func (n *node) calls(calls ...called) {
-	n.t.Helper()
+func callsOf(n *node, calls ...called) {
+	n.T.Helper()
 	for _, c := range calls {
-		address := n.api
+		address := n.API
 		switch c.path {
 		case "inspect":
-			address = n.admin
+			address = n.Admin
 		case "peek", "charge", "refund", "reset":
 			c.path, c.body = "check", `{"action":"`+c.path+`",`+c.body[1:]
 		}
-		r := n.sendAs("POST", address+"/v1/"+c.path, c.body, "Content-Type", "application/json")
-		same(n.t, c.path+" "+c.body, strings.TrimSpace(r.Body), c.want)
+		r := n.SendAs("POST", address+"/v1/"+c.path, c.body, "Content-Type", "application/json")
+		same(n.T, c.path+" "+c.body, strings.TrimSpace(r.Body), c.want)
 	}
 }
 
@@ -43,9 +43,9 @@ func oneChecked(allowed bool, limit, remaining int64, retry, reset string) strin
 }
 
 func TestCheck(t *testing.T) {
-	n := start(t, setup{rules: noRules})
+	n := start(t, setup{Rules: noRules})
 	const never = `{"allowed":false,"limit":10,"remaining":%d,"retry_after":0,"reset_after":%s,"never":true}`
-	n.calls(
+	callsOf(n,
 		called{"check", `{"checks":[{"key":"tenant:42","limit":100,"window":"10s","cost":1}],"mode":"all"}`, checked(true, oneChecked(true, 100, 99, "0", "0.1"))},
 		called{"check", `{"checks":[{"key":"tenant:42","limit":100,"window":"10000ms"}]}`, checked(true, oneChecked(true, 100, 98, "0", "0.2"))},
 		// A cost of 0 takes nothing, and is never refused.
@@ -75,7 +75,7 @@ func TestCheck(t *testing.T) {
 // get alone.
 func TestCheckAll(t *testing.T) {
 	for _, group := range []string{``, `,"group":"g"`} {
-		n := start(t, setup{rules: noRules})
+		n := start(t, setup{Rules: noRules})
 		call := func(costs ...int) string {
 			var checks []string
 			for i, cost := range costs {
@@ -86,7 +86,7 @@ func TestCheckAll(t *testing.T) {
 		left := func(allowed bool, left int64, retry string) string {
 			return oneChecked(allowed, 10, left, retry, fmt.Sprint(10-left))
 		}
-		n.calls(
+		callsOf(n,
 			called{"check", call(1, 2, 9), checked(true, left(true, 9, "0"), left(true, 8, "0"), left(true, 1, "0"))},
 			called{"check", call(9, 9, 1), checked(false, left(true, 9, "0"), left(false, 8, "1"), left(true, 1, "0"))},
 			called{"check", call(10, 8, 2), checked(false, left(false, 9, "1"), left(true, 8, "0"), left(false, 1, "1"))},
@@ -95,7 +95,7 @@ func TestCheckAll(t *testing.T) {
 			called{"check", call(5, 1, 0, 5), checked(false, left(false, 9, "1"), left(true, 8, "0"), left(true, 1, "0"), left(false, 9, "1"))},
 			called{"check", call(5, 1, 0, 4), checked(true, left(true, 0, "0"), left(true, 7, "0"), left(true, 1, "0"), left(true, 0, "0"))},
 		)
-		same(t, "metrics", n.scrape("weir_checks_total", "weir_undone"), `weir_checks_total{outcome="allowed"} 10
+		same(t, "metrics", n.Scrape("weir_checks_total", "weir_undone"), `weir_checks_total{outcome="allowed"} 10
 weir_checks_total{outcome="refused"} 5
 weir_undone_checks_total 0
 `)
@@ -104,17 +104,17 @@ weir_undone_checks_total 0
 
 // Each check is decided on its own, in order.
 func TestCheckEach(t *testing.T) {
-	n := start(t, setup{rules: noRules})
-	n.calls(
+	n := start(t, setup{Rules: noRules})
+	callsOf(n,
 		called{"check", `{"mode":"each","checks":[{"key":"a","limit":2,"window":"2s"},{"key":"b","limit":1,"window":"1s"},{"key":"a","limit":2,"window":"2s"},{"key":"a","limit":2,"window":"2s"},{"key":"b","limit":1,"window":"1s","cost":0}]}`,
 			checked(false, oneChecked(true, 2, 1, "0", "1"), oneChecked(true, 1, 0, "0", "1"), oneChecked(true, 2, 0, "0", "2"), oneChecked(false, 2, 0, "1", "2"), oneChecked(true, 1, 0, "0", "1"))},
 	)
 }
 
 func TestInspectChecks(t *testing.T) {
-	n := start(t, setup{rules: noRules})
+	n := start(t, setup{Rules: noRules})
 	place := func(key, group string) string {
-		check, err := n.keys.Check(&policy.Limit{Key: key, Group: group, Limit: 5, Window: "5s"})
+		check, err := n.Keys.Check(&policy.Limit{Key: key, Group: group, Limit: 5, Window: "5s"})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -124,13 +124,13 @@ func TestInspectChecks(t *testing.T) {
 	want := fmt.Sprintf(`{"decision":%s,"keys":[%s,%s]}`,
 		checked(false, `{"allowed":false,"limit":5,"remaining":5,"retry_after":0,"reset_after":0,"never":true}`, oneChecked(true, 5, 5, "0", "0")),
 		place("a", ""), place("b", "g"))
-	n.calls(called{"inspect", body, want}, called{"inspect", body, want})
+	callsOf(n, called{"inspect", body, want}, called{"inspect", body, want})
 }
 
 func TestRefundAndReset(t *testing.T) {
-	n := start(t, setup{rules: noRules})
+	n := start(t, setup{Rules: noRules})
 	const k = `{"key":"k","limit":5,"window":"5s"`
-	n.calls(
+	callsOf(n,
 		called{"check", `{"checks":[` + k + `}]}`, checked(true, oneChecked(true, 5, 4, "0", "1"))},
 		// A bucket cannot become more than empty.
 		called{"refund", `{"checks":[` + k + `,"cost":5}]}`, checked(true, oneChecked(true, 5, 5, "0", "0"))},
@@ -147,7 +147,7 @@ func TestRefundAndReset(t *testing.T) {
 	// The limit does not matter.
 	for _, limit := range []int64{1, 7, 1000} {
 		body := fmt.Sprintf(`{"checks":[{"key":"r","limit":%d,"window":"1h","cost":%d}]}`, limit, limit)
-		n.calls(
+		callsOf(n,
 			called{"check", body, checked(true, oneChecked(true, limit, 0, "0", "3600"))},
 			called{"reset", `{"checks":[{"key":"r","limit":3,"window":"1h"}]}`, checked(true, oneChecked(true, 3, 3, "0", "0"))},
 		)
@@ -156,7 +156,7 @@ func TestRefundAndReset(t *testing.T) {
 
 // A problem names the wrong member, and a bad call takes nothing.
 func TestRefusesBadChecks(t *testing.T) {
-	n := start(t, setup{rules: noRules})
+	n := start(t, setup{Rules: noRules})
 	const good = `{"key":"k","limit":5,"window":"5s"}`
 	problem := func(status int, title, detail, field string) string {
 		if field != "" {
@@ -193,12 +193,12 @@ func TestRefusesBadChecks(t *testing.T) {
 				continue // it means the key's fixed count
 			}
 			for _, mode := range []string{"all", "each"} {
-				n.calls(called{path, `{"mode":"` + mode + `","checks":[` + good + `,` + c.check + `]}`, problem(400, "Bad Request", c.detail, "checks[1]."+c.field)})
+				callsOf(n, called{path, `{"mode":"` + mode + `","checks":[` + good + `,` + c.check + `]}`, problem(400, "Bad Request", c.detail, "checks[1]."+c.field)})
 			}
 		}
 	}
 	const none, many = "missing; 1 to 1000 are wanted", "more than 1000 in one call"
-	n.calls(
+	callsOf(n,
 		called{"check", `{}`, problem(400, "Bad Request", none, "checks")},
 		called{"check", `{"checks":[]}`, problem(400, "Bad Request", none, "checks")},
 		called{"check", `{"checks":null}`, problem(400, "Bad Request", none, "checks")},
@@ -221,22 +221,22 @@ func TestChecksWithoutRoom(t *testing.T) {
 		check := func(key string, cost int) string {
 			return fmt.Sprintf(`{"key":"%s","limit":5,"window":"5s","cost":%d%s}`, key, cost, group)
 		}
-		n.calls(called{"check", `{"checks":[` + check("a", 1) + `]}`, checked(true, oneChecked(true, 5, 4, "0", "1"))})
-		r := n.send("POST", n.api+"/v1/check", `{"checks":[`+check("b", 1)+`,`+check("c", 1)+`]}`)
+		callsOf(n, called{"check", `{"checks":[` + check("a", 1) + `]}`, checked(true, oneChecked(true, 5, 4, "0", "1"))})
+		r := n.Send("POST", n.API+"/v1/check", `{"checks":[`+check("b", 1)+`,`+check("c", 1)+`]}`)
 		for _, part := range []string{`{"allowed":false,"reason":"full","degraded":true,`, oneChecked(false, 5, 0, "1", "1"), oneChecked(true, 5, 5, "0", "0")} {
 			if !strings.Contains(r.Body, part) {
 				t.Errorf("group %q: %s lacks %s", group, r.Body, part)
 			}
 		}
 		untouched := oneChecked(true, 5, 5, "0", "0")
-		n.calls(called{"check", `{"checks":[` + check("b", 0) + `,` + check("c", 0) + `]}`, checked(true, untouched, untouched)})
+		callsOf(n, called{"check", `{"checks":[` + check("b", 0) + `,` + check("c", 0) + `]}`, checked(true, untouched, untouched)})
 	}
 }
 
 func TestChargeWithoutRoomIsDegraded(t *testing.T) {
 	n := start(t, smallRoom("refuse", 2))
 	charged := checked(true, oneChecked(true, 5, 0, "3", `7,"debt":2`))
-	n.calls(
+	callsOf(n,
 		called{"charge", `{"checks":[{"key":"a","limit":5,"window":"5s","cost":7}]}`, charged},
 		called{"charge", `{"checks":[{"key":"b","limit":5,"window":"5s","cost":7}]}`, strings.Replace(charged, `"degraded":false`, `"degraded":true`, 1)},
 		called{"charge", `{"checks":[{"key":"b","limit":5,"window":"5s","cost":0}]}`, `{"allowed":true,"degraded":true,"checks":[` + oneChecked(true, 5, 5, "0", "0") + `]}`},

@@ -25,62 +25,62 @@ const reported = "version: 1\nbuckets: {monthly: {limit: 50, period: month, key:
 const unconfirmed = " did not answer in time, and may know of customers or changes that this node lacks; see weir status, and try again"
 
 // reporting starts three nodes with a reported bucket.
-func (w *world) reporting() (n1, n2, n3 *node) {
+func reporting(w *world) (n1, n2, n3 *node) {
 	var nodes []*node
 	s := backedUp(reported)
-	s.members = []ring.Member{member("n1", ring.Active), member("n2", ring.Active), member("n3", ring.Active)}
-	for _, m := range s.members {
-		s.name = m.Name
-		n := w.newFront(s)
-		n.join()
-		n.serve()
+	s.Members = []ring.Member{member("n1", ring.Active), member("n2", ring.Active), member("n3", ring.Active)}
+	for _, m := range s.Members {
+		s.Name = m.Name
+		n := w.NewFront(s)
+		n.Join()
+		n.Serve()
 		nodes = append(nodes, n)
 	}
-	w.settle(nodes...)
+	w.Settle(nodes...)
 	return nodes[0], nodes[1], nodes[2]
 }
 
 // welcome has new customers take a unit each.
-func (n *node) welcome(first, customers int) {
+func welcome(n *node, first, customers int) {
 	var b limiter.Batch
 	for i := range customers {
 		b.Add(&policy.Request{Buckets: []string{"monthly"}, Caller: policy.Caller{Account: fmt.Sprint("customer", first+i)}})
 	}
-	n.limiter.DecideBatch(n.t.Context(), &b)
+	n.Limiter.DecideBatch(n.T.Context(), &b)
 }
 
-// listed returns the length of the list of usage, and why it is incomplete.
-func (n *node) listed() (total int, incomplete string) {
+// usageList returns the length of the list of usage, and why it is incomplete.
+func usageList(n *node) (total int, incomplete string) {
 	var list struct {
 		Total      int
 		Incomplete []string
 	}
-	same(n.t, "the answer", json.Unmarshal([]byte(n.send("GET", n.admin+"/v1/usage?limit=1", "").Body), &list), nil)
+	same(n.T, "the answer", json.Unmarshal([]byte(n.Send("GET", n.Admin+"/v1/usage?limit=1", "").Body), &list), nil)
 	return list.Total, strings.Join(list.Incomplete, "|")
 }
 
 func TestAnswersNameTheMembersWhoseNamesDoNotArrive(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
-		n1, n2, n3 := w.reporting()
-		w.net.Narrow("n1", fabric.Port{MTU: 1400})
-		n2.welcome(0, 40)
-		n3.welcome(40, 40)
-		_, incomplete := n1.listed()
+		n1, n2, n3 := reporting(w)
+		w.Net.Narrow("n1", fabric.Port{MTU: 1400})
+		welcome(n2, 0, 40)
+		welcome(n3, 40, 40)
+		_, incomplete := usageList(n1)
 		same(t, "the list: "+incomplete, strings.HasPrefix(incomplete, "n2, n3"+unconfirmed), true)
 		stricter := fmt.Sprintf(`{"policy":%q}`, strings.Replace(reported, "50", "1", 1))
-		preview := n1.sendAs("POST", n1.admin+"/v1/policy/preview", stricter, "Content-Type", server.TypeJSON).Body
+		preview := n1.SendAs("POST", n1.Admin+"/v1/policy/preview", stricter, "Content-Type", server.TypeJSON).Body
 		same(t, "the preview: "+preview, strings.Contains(preview, "n2, n3"+unconfirmed), true)
-		same(t, "the census is complete", n1.limiter.Effects().Exhausted(t.Context()).Complete, false)
+		same(t, "the census is complete", n1.Limiter.Effects().Exhausted(t.Context()).Complete, false)
 	})
 }
 
 func TestBackupNamesTheMemberWhoseNamesDoNotArrive(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
-		n1, _, n3 := w.reporting()
-		same(t, "the start", n1.cluster.AwaitRecords(t.Context()), nil)
-		n3.welcome(0, 10)
-		w.net.Crash("n3") // but gossip does not say so
-		_, end, err := backupfile.Verify(strings.NewReader(n1.send("GET", n1.admin+"/v1/backup", "").Body), func(int, int) {})
+		n1, _, n3 := reporting(w)
+		same(t, "the start", n1.Cluster.AwaitRecords(t.Context()), nil)
+		welcome(n3, 0, 10)
+		w.Net.Crash("n3") // but gossip does not say so
+		_, end, err := backupfile.Verify(strings.NewReader(n1.Send("GET", n1.Admin+"/v1/backup", "").Body), func(int, int) {})
 		same(t, "the file", err, nil)
 		same(t, "why it is incomplete", strings.Join(end.Incomplete, "|"), "n3"+unconfirmed)
 	})
@@ -89,16 +89,16 @@ func TestBackupNamesTheMemberWhoseNamesDoNotArrive(t *testing.T) {
 func TestListNeedsNoConfirmationOfAMemberThatFailsOrLeaves(t *testing.T) {
 	for _, third := range [][]ring.Member{nil, {member("n3", ring.Failed)}} {
 		virtually(t, func(t *testing.T, w *world) {
-			n1, n2, _ := w.reporting()
-			n2.welcome(0, 10)
+			n1, n2, _ := reporting(w)
+			welcome(n2, 0, 10)
 			time.Sleep(time.Second)
-			w.net.Crash("n3")
+			w.Net.Crash("n3")
 			time.AfterFunc(3*time.Second, func() {
 				for _, n := range []*node{n1, n2} {
-					n.sees(append(third, member("n1", ring.Active), member("n2", ring.Active))...)
+					n.Sees(append(third, member("n1", ring.Active), member("n2", ring.Active))...)
 				}
 			})
-			total, incomplete := n1.listed()
+			total, incomplete := usageList(n1)
 			same(t, "the list", fmt.Sprint(total, incomplete), "10")
 		})
 	}
@@ -107,27 +107,27 @@ func TestListNeedsNoConfirmationOfAMemberThatFailsOrLeaves(t *testing.T) {
 func TestListWaitsForNamesOnANarrowLink(t *testing.T) {
 	effort.Long(t)
 	virtually(t, func(t *testing.T, w *world) {
-		n1, n2, _ := w.reporting()
-		w.net.Narrow("n1", fabric.Port{In: 10e6})
+		n1, n2, _ := reporting(w)
+		w.Net.Narrow("n1", fabric.Port{In: 10e6})
 		var busy sync.WaitGroup
 		for i := range 40 {
-			busy.Go(func() { n2.welcome(500*i, 500) })
+			busy.Go(func() { welcome(n2, 500*i, 500) })
 		}
 		busy.Wait()
-		total, incomplete := n1.listed()
+		total, incomplete := usageList(n1)
 		same(t, "the list", fmt.Sprint(total, incomplete), "20000")
 	})
 }
 
 func TestListIsCompleteUnderSteadyNewCustomers(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
-		n1, n2, _ := w.reporting()
+		n1, n2, _ := reporting(w)
 		var served atomic.Int64
 		var busy sync.WaitGroup
 		defer busy.Wait()
 		busy.Go(func() {
 			for i := range 300 {
-				n2.welcome(2*i, 2)
+				welcome(n2, 2*i, 2)
 				served.Add(2)
 				time.Sleep(hop)
 			}
@@ -135,7 +135,7 @@ func TestListIsCompleteUnderSteadyNewCustomers(t *testing.T) {
 		for range 3 {
 			time.Sleep(100 * time.Millisecond)
 			before := served.Load()
-			total, incomplete := n1.listed()
+			total, incomplete := usageList(n1)
 			same(t, "the list has the earlier customers", fmt.Sprint(int64(total) >= before, incomplete), "true")
 		}
 		same(t, "the lists end before the customers do", served.Load() < 600, true)
@@ -145,14 +145,14 @@ func TestListIsCompleteUnderSteadyNewCustomers(t *testing.T) {
 func TestBurstOfCustomersLosesNoName(t *testing.T) {
 	effort.Repetition(t)
 	virtually(t, func(t *testing.T, w *world) {
-		n1, _, _ := w.reporting()
+		n1, _, _ := reporting(w)
 		var busy sync.WaitGroup
 		for i := range 900 {
-			busy.Go(func() { n1.welcome(333*i, 333) })
+			busy.Go(func() { welcome(n1, 333*i, 333) })
 			time.Sleep(time.Millisecond)
 		}
 		busy.Wait()
-		total, incomplete := n1.listed()
+		total, incomplete := usageList(n1)
 		same(t, "the list", fmt.Sprint(total, incomplete), "299700")
 	})
 }
@@ -162,12 +162,12 @@ func TestNameThatFitsNoQueueLeavesAGap(t *testing.T) {
 	effort.Repetition(t)
 	for customers, want := range map[int]string{131_072: "131072 []", 131_073: "131072 [monthly]"} {
 		virtually(t, func(t *testing.T, w *world) {
-			n := w.together(setup{rules: reported}, "n1")[0]
+			n := w.Together(setup{Rules: reported}, "n1")[0]
 			for first := 0; first < customers; first += 256 {
-				n.welcome(first, min(256, customers-first))
+				welcome(n, first, min(256, customers-first))
 			}
-			total, incomplete := n.listed()
-			same(t, "the list", fmt.Sprint(total, n.limiter.UsageGaps(false)), want)
+			total, incomplete := usageList(n)
+			same(t, "the list", fmt.Sprint(total, n.Limiter.UsageGaps(false)), want)
 			same(t, "it is complete", incomplete == "", total == customers)
 		})
 	}
@@ -175,15 +175,15 @@ func TestNameThatFitsNoQueueLeavesAGap(t *testing.T) {
 
 func TestLeavingNodeHandsItsNamesOverOrKnowsThatItHasNot(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
-		n1, n2, _ := w.reporting()
-		w.net.Narrow("n1", fabric.Port{MTU: 1400})
-		n1.welcome(0, 100)
-		same(t, "while large packets vanish", n1.cluster.Records().Members().HandOver(t.Context()), false)
-		w.net.Narrow("n1", fabric.Port{})
-		w.net.Reset()
+		n1, n2, _ := reporting(w)
+		w.Net.Narrow("n1", fabric.Port{MTU: 1400})
+		welcome(n1, 0, 100)
+		same(t, "while large packets vanish", n1.Cluster.Records().Members().HandOver(t.Context()), false)
+		w.Net.Narrow("n1", fabric.Port{})
+		w.Net.Reset()
 		time.Sleep(2 * time.Second)
-		same(t, "after the repair", n1.cluster.Records().Members().HandOver(t.Context()), true)
-		total, _ := n2.listed()
+		same(t, "after the repair", n1.Cluster.Records().Members().HandOver(t.Context()), true)
+		total, _ := usageList(n2)
 		same(t, "customers", total, 100)
 	})
 }
@@ -197,15 +197,15 @@ func TestNamesThatNoPeerHasConfirmedTakeNoFurtherMemory(t *testing.T) {
 		return int(stats.HeapAlloc)
 	}
 	virtually(t, func(t *testing.T, w *world) {
-		n1, _, _ := w.reporting()
-		w.net.Narrow("n1", fabric.Port{MTU: 1400})
+		n1, _, _ := reporting(w)
+		w.Net.Narrow("n1", fabric.Port{MTU: 1400})
 		const names, size = 2000, 10_000
 		before := liveHeap()
 		for i := range names {
 			value := strings.Repeat("x", size)
-			n1.cluster.NoteRecord(records.Record{Table: records.Names, Key: fmt.Sprint(i), Value: value, Expires: time.Unix(1<<32, 0)})
+			n1.Cluster.NoteRecord(records.Record{Table: records.Names, Key: fmt.Sprint(i), Value: value, Expires: time.Unix(1<<32, 0)})
 			if i%500 == 499 {
-				same(t, "handed over", n1.cluster.Records().Members().HandOver(t.Context()), false)
+				same(t, "handed over", n1.Cluster.Records().Members().HandOver(t.Context()), false)
 			}
 		}
 		if grown := liveHeap() - before; grown > names*size*3/2 {

@@ -32,7 +32,7 @@ func TestReferenceListsEndpoints(t *testing.T) {
 	ports := map[server.Listener]string{server.OnAPI: "API", server.OnAdmin: "admin", server.OnAPI | server.OnAdmin: "both"}
 	roles := map[server.Role]string{server.RoleNone: "none", server.RoleDecide: "`decide`", server.RoleMetrics: "`metrics`", server.RoleAdmin: "`admin`", server.RoleOverrides: "`overrides`"}
 	var served, documented []string
-	for _, e := range newFront(t, setup{rules: oneBucket, forwardAuth: true}).front.endpoints() {
+	for _, e := range newFront(t, setup{Rules: oneBucket, ForwardAuth: true}).Front.(*Front).endpoints() {
 		served = append(served, fmt.Sprintf("%s %s | %s | %s", e.Method, e.Path, ports[e.Listener], roles[e.Role]))
 	}
 	for _, row := range regexp.MustCompile("(?m)^\\| `([A-Z]+ /.*?)` \\| (.*? \\| .*?) \\|").FindAllStringSubmatch(page, -1) {
@@ -53,9 +53,9 @@ func TestChangedRules(t *testing.T) {
 	with := func(name, rule string) string {
 		return fmt.Sprintf("version: 1\nallowances: {op: {%s: {kind: quota, key: account, %s}}}\n", name, rule)
 	}
-	n := start(t, setup{rules: with("r", "limit: 5, window: 1h")})
+	n := start(t, setup{Rules: with("r", "limit: 5, window: 1h")})
 	ask := func(action string) string {
-		return n.send("POST", n.api+"/v1/allowances/op", `{"action":"`+action+`","subject":{"account":"1"}}`).Body
+		return n.Send("POST", n.API+"/v1/allowances/op", `{"action":"`+action+`","subject":{"account":"1"}}`).Body
 	}
 	for range 3 {
 		ask("take")
@@ -66,7 +66,7 @@ func TestChangedRules(t *testing.T) {
 		{"s", "limit: 9, window: 2h", `"limit":9,"remaining":9,"retry_after":0,"reset_after":0`},
 		{"r", "limit: 5, window: 2h", `"limit":5,"remaining":2,"retry_after":0,"reset_after":7200`},
 	} {
-		n.limiter.SetPolicy(parsed(t, with(step.name, step.rule)))
+		n.Limiter.SetPolicy(parsed(t, with(step.name, step.rule)))
 		if got := ask("peek"); !strings.Contains(got, step.want) {
 			t.Errorf("%s: %s\n got %s\nwant %s", step.name, step.rule, got, step.want)
 		}

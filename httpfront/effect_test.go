@@ -39,14 +39,14 @@ func TestChangesAnswerWithTheirEffectOnRequest(t *testing.T) {
 func TestPolicyPreviewAnswersWithoutLoading(t *testing.T) {
 	n, call := startWithCustomers(t, "")
 	call("POST", "", `{"params":{"org":"acme"},"flags":["PRO"]}`)
-	inForce := n.limiter.Policy()
+	inForce := n.Limiter.Policy()
 	const renamed = `{"policy":"version: 1\nbuckets: {month: {limit: 5, period: month, key: [params.org]}, user: {limit: 1, window: 1s}}"}`
-	r := n.sendAs("POST", n.admin+"/v1/policy/preview", renamed, "Content-Type", server.TypeJSON)
+	r := n.SendAs("POST", n.Admin+"/v1/policy/preview", renamed, "Content-Type", server.TypeJSON)
 	same(t, "answer", regexp.MustCompile(`"[0-9a-f]{16}"`).ReplaceAllString(strings.TrimSpace(r.Body), "H"),
 		`{"in_force":H,"effect":{"locked_out":0,"freed":0,"buckets":[{"bucket":"monthly","lower":0,"higher":1,"locked_out":0,"freed":0}],"changes":[],`+
 			`"unchecked":["user: the limit goes from 2 per 1s to 1 per 1s, and the bucket is not reported","monthly: the bucket is removed, so requests that name it get 400","month: it is new, and enforced; try it with enforce: false"],"incomplete":[],"warnings":[],`+
 			`"invalid":["monthly: the bucket is removed, so requests that name it get 400"],`+
 			`"inert":{"count":1,"first":[{"override":"override of org=acme","cause":"flags: no bucket with params.org in its key has the plan \"PRO\""}]},`+
 			`"anew":[{"bucket":"month","reason":"its name is new, and the counts of the removed \"monthly\" do not carry over"}]},"whole":true}`)
-	same(t, "the policy in force stays", n.limiter.Policy() == inForce, true)
+	same(t, "the policy in force stays", n.Limiter.Policy() == inForce, true)
 }

@@ -14,10 +14,10 @@ routes: {GET /b: [b]}
 
 // PHP writes an empty map as [], Lua an empty list as {}, and generated clients send the lists that a program has not set.
 func TestEmptyCollectionsMayHaveEitherBracket(t *testing.T) {
-	n := newFront(t, setup{rules: emptyRules})
-	n.open()
+	n := newFront(t, setup{Rules: emptyRules})
+	n.Open()
 	decide := func(body string) string {
-		return string(n.front.decide(&server.Request{Context: t.Context(), Body: []byte(body)}).Body)
+		return string(n.Front.(*Front).decide(&server.Request{Context: t.Context(), Body: []byte(body)}).Body)
 	}
 	const (
 		route  = `"route":"GET /b",`
@@ -58,6 +58,22 @@ func TestEmptyCollectionsMayHaveEitherBracket(t *testing.T) {
 			same(t, body, detail, c.detail)
 			if got := decide(`{` + route + `"action":"peek"}`); !strings.Contains(got, c.used) {
 				t.Errorf("after %s: got %s, want %s", body, got, c.used)
+			}
+		}
+	}
+}
+
+func TestBlockCoversAllSpellingsOfACaller(t *testing.T) {
+	n := start(t, setup{Rules: oneBucket})
+	for _, c := range []struct{ blocked, same, other string }{
+		{`"ip":"192.0.2.1:80"`, `"ip":"[::ffff:192.0.2.1]:443"`, `"ip":"192.0.2.2:80"`},
+		{`"account":"9007199254740993"`, `"account":9007199254740993`, `"account":9007199254740992`},
+	} {
+		same(t, "block", n.SendAs("POST", n.Admin+"/v1/block", `{"for":"1h","caller":{`+c.blocked+`}}`, "Content-Type", "application/json").Status, 200)
+		for caller, want := range map[string]string{c.same: `{"allowed":false,"reason":"blocked"`, c.other: `{"allowed":true`} {
+			got := n.Front.(*Front).decide(&server.Request{Context: t.Context(), Body: []byte("\ufeff" + `{"route":"GET /plain","caller":{` + caller + `}}`)})
+			if !strings.HasPrefix(string(got.Body), want) {
+				t.Errorf("%s: got %s, want %s", caller, got.Body, want)
 			}
 		}
 	}

@@ -11,8 +11,6 @@ import (
 	"weir/tests/kit/apitest"
 )
 
-const oneBucket = "version: 1\nbuckets: {plain: {limit: 2, window: 10s}}\nroutes: {GET /plain: [plain]}\n"
-
 // served lists all endpoints: method, path, listeners, role.
 var served = []string{
 	"POST /v1/decide api+admin decide",
@@ -87,7 +85,7 @@ func TestTableOfEndpoints(t *testing.T) {
 	listeners := map[server.Listener]string{server.OnAPI: "api", server.OnAdmin: "admin", server.OnAPI | server.OnAdmin: "api+admin"}
 	roles := map[server.Role]string{server.RoleNone: "none", server.RoleDecide: "decide", server.RoleMetrics: "metrics", server.RoleAdmin: "admin", server.RoleOverrides: "overrides"}
 	var got []string
-	for _, e := range newFront(t, setup{rules: oneBucket, forwardAuth: true}).front.endpoints() {
+	for _, e := range newFront(t, setup{Rules: oneBucket, ForwardAuth: true}).Front.(*Front).endpoints() {
 		got = append(got, fmt.Sprintf("%s %s %s %s", e.Method, e.Path, listeners[e.Listener], roles[e.Role]))
 		if (e.Handle == nil) == (e.Raw == nil) {
 			t.Errorf("%s: it needs either Handle or Raw", e.Path)
@@ -150,14 +148,14 @@ func askOf(method, path string) (ask, body string) {
 }
 
 // replace changes all endpoints before the front serves.
-func (n *node) replace(s setup, change func(*server.Endpoint)) {
-	table := n.front.endpoints()
+func replace(n *node, s setup, change func(*server.Endpoint)) {
+	table := n.Front.(*Front).endpoints()
 	for i := range table {
 		change(&table[i])
 	}
-	n.front.server = server.New(server.Config{Endpoints: table, Log: n.front.config.Log, AdminHosts: []string{"admin.test"}})
-	if s.tokens != "" {
-		n.setTokens(s.tokens)
+	n.Front.(*Front).server = server.New(server.Config{Endpoints: table, Log: n.Front.(*Front).config.Log, AdminHosts: []string{"admin.test"}})
+	if s.Tokens != "" {
+		n.SetTokens(s.Tokens)
 	}
 }
 
@@ -165,7 +163,7 @@ func (n *node) replace(s setup, change func(*server.Endpoint)) {
 func labelled(t *testing.T, s setup) *node {
 	t.Helper()
 	n := newFront(t, s)
-	n.replace(s, func(e *server.Endpoint) {
+	replace(n, s, func(e *server.Endpoint) {
 		label := []byte(e.Method + " " + e.Path)
 		if e.Raw != nil {
 			e.Raw = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Write(label) })
@@ -175,28 +173,28 @@ func labelled(t *testing.T, s setup) *node {
 			return server.Answer{Status: 200, ContentType: server.TypeText, Body: label}
 		}
 	})
-	n.client.Transport = n.client.Transport.(*apitest.Transport).Next // the answers do not match the API's description
-	n.serve()
+	n.Client.Transport = n.Client.Transport.(*apitest.Transport).Next // the answers do not match the API's description
+	n.Serve()
 	return n
 }
 
 // Each endpoint answers only on its listeners, and only to its method. TestDescribedStatuses
 // checks the handlers.
 func TestEndpointsAnswerOnlyOnTheirListeners(t *testing.T) {
-	n := labelled(t, setup{rules: oneBucket, forwardAuth: true})
+	n := labelled(t, setup{Rules: oneBucket, ForwardAuth: true})
 	const (
 		nothing = `{"type":"about:blank","title":"Not Found","status":404,"detail":"this port has no such path; `
 		another = `{"type":"about:blank","title":"Method Not Allowed","status":405,"detail":"this path allows only `
 	)
 	const anywhere = `/openapi.json on the API port describes all paths"}`
 	elsewhere := map[string]string{"api": `ask the admin port, which --admin sets"}`, "admin": `ask the API port, which --http sets"}`}
-	same(t, "a path of neither", n.send("GET", n.api+"/nope", "").Body, nothing+anywhere)
+	same(t, "a path of neither", n.Send("GET", n.API+"/nope", "").Body, nothing+anywhere)
 	for _, row := range served {
 		field := strings.Fields(row)
 		method, path := field[0], field[1]
-		for name, address := range map[string]string{"api": n.api, "admin": n.admin} {
+		for name, address := range map[string]string{"api": n.API, "admin": n.Admin} {
 			what := method + " " + path + " on " + name
-			r := n.sendAs(method, address+path, "{}", "Content-Type", "application/json")
+			r := n.SendAs(method, address+path, "{}", "Content-Type", "application/json")
 			if !strings.Contains(field[2], name) {
 				same(t, what, r.Status, 404)
 				advice := elsewhere[name]
@@ -214,7 +212,7 @@ func TestEndpointsAnswerOnlyOnTheirListeners(t *testing.T) {
 				if strings.Contains(allow, other) || method == server.AnyMethod {
 					continue
 				}
-				r := n.send(other, address+path, "")
+				r := n.Send(other, address+path, "")
 				same(t, other+" "+path, r.Status, 405)
 				same(t, other+" "+path, strings.Join(r.Header["Allow"], "|"), allow)
 				same(t, other+" "+path, r.Header.Get("Content-Type"), "application/problem+json")
@@ -240,11 +238,11 @@ func allowedOn(path string) string {
 
 // The answer to HEAD is that to GET without the body.
 func TestHead(t *testing.T) {
-	n := start(t, setup{rules: oneBucket})
+	n := start(t, setup{Rules: oneBucket})
 	for _, at := range []struct{ address, path, length string }{
-		{n.api, "/healthz", "3"}, {n.api, "/readyz", "6"}, {n.admin, "/healthz", "3"}, {n.admin, "/readyz", "6"},
+		{n.API, "/healthz", "3"}, {n.API, "/readyz", "6"}, {n.Admin, "/healthz", "3"}, {n.Admin, "/readyz", "6"},
 	} {
-		c := n.dial(at.address)
+		c := n.Dial(at.address)
 		// A second request on the connection would find a stray body.
 		for range 2 {
 			c.Send("HEAD " + at.path + " HTTP/1.1\r\nHost: x\r\n\r\n")
@@ -258,29 +256,29 @@ func TestHead(t *testing.T) {
 		}
 	}
 	for _, path := range []string{"/metrics", "/v1/cluster", "/debug/pprof/"} {
-		r := n.send("HEAD", n.admin+path, "")
+		r := n.Send("HEAD", n.Admin+path, "")
 		same(t, path, r.Status, 200)
 		same(t, path, r.Body, "")
 	}
-	r := n.send("HEAD", n.api+"/nope", "")
+	r := n.Send("HEAD", n.API+"/nope", "")
 	same(t, "no such path", r.Status, 404)
 	same(t, "no such path", r.Body, "")
 }
 
 // Another spelling of a path never reaches an endpoint of the other listener.
 func TestSpellingsOfPaths(t *testing.T) {
-	n := start(t, setup{rules: oneBucket})
+	n := start(t, setup{Rules: oneBucket})
 	for _, path := range []string{
 		"/", "/v1", "/v1/decide/", "/V1/decide", "/healthz/", "/metrics", "//metrics", "/%6detrics", "/healthz/../metrics",
 		"/v1/cluster", "/healthz%00", "/healthz;x", "/debug/pprof/heap", "/healthz/..%2fmetrics", "/v1/%2e%2e/debug/pprof/",
 	} {
-		c := n.dial(n.api)
+		c := n.Dial(n.API)
 		c.Send("GET " + path + " HTTP/1.1\r\nHost: x\r\n\r\n")
 		r := c.Receive()
 		if r.Status != 404 && r.Status != 400 || !strings.HasPrefix(r.Body, `{"type":"about:blank"`) {
 			t.Errorf("%s: HTTP %d %s", path, r.Status, r.Body)
 		}
 	}
-	same(t, "query", n.send("GET", n.api+"/healthz?a=1", "").Status, 200)
-	same(t, "query on admin", n.send("GET", n.admin+"/healthz?a=1", "").Status, 200)
+	same(t, "query", n.Send("GET", n.API+"/healthz?a=1", "").Status, 200)
+	same(t, "query on admin", n.Send("GET", n.Admin+"/healthz?a=1", "").Status, 200)
 }

@@ -7,7 +7,7 @@ import (
 )
 
 func TestForgetNamesMistakes(t *testing.T) {
-	n := start(t, setup{rules: oneBucket, members: []ring.Member{member("n1", ring.Active), member("n2", ring.Failed)}})
+	n := start(t, setup{Rules: oneBucket, Members: []ring.Member{member("n1", ring.Active), member("n2", ring.Failed)}})
 	bad := func(detail string) string {
 		return `{"type":"about:blank","title":"Bad Request","status":400,"detail":"` + detail + `","field":"member"}`
 	}
@@ -20,7 +20,7 @@ func TestForgetNamesMistakes(t *testing.T) {
 		{`{"member":"n7"}`, bad(`there is no failed member \"n7\"`), 400},
 		{`{}`, bad(`missing; give the name of a failed member`), 400},
 	} {
-		r := n.sendAs("POST", n.admin+"/v1/forget", c.body, "Content-Type", "application/json")
+		r := n.SendAs("POST", n.Admin+"/v1/forget", c.body, "Content-Type", "application/json")
 		same(t, c.body, r.Status, c.status)
 		same(t, c.body, r.Body, c.want)
 	}

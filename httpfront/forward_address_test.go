@@ -3,7 +3,7 @@ package httpfront
 import "testing"
 
 func TestForwardedHeaderNamesTheClient(t *testing.T) {
-	n := start(t, setup{forwardAuth: true, rules: `version: 1
+	n := start(t, setup{ForwardAuth: true, Rules: `version: 1
 client_ip: {header: Forwarded, trusted_hops: 2}
 buckets: {one: {limit: 1, window: 1h}}
 routes: {GET /a: [one]}
@@ -32,7 +32,7 @@ routes: {GET /a: [one]}
 		for _, line := range c.lines {
 			headers = append(headers, "Forwarded", line)
 		}
-		if got := n.sendAs("GET", n.api+"/v1/forward-auth", "", headers...).Status; got != c.want {
+		if got := n.SendAs("GET", n.API+"/v1/forward-auth", "", headers...).Status; got != c.want {
 			t.Errorf("%q: HTTP %d, want %d", c.lines, got, c.want)
 		}
 	}

@@ -22,10 +22,10 @@ response:
 `
 
 func TestForwardAuthReadsParamsOfTrustedProxies(t *testing.T) {
-	n := start(t, setup{rules: teamRules, forwardAuth: true})
+	n := start(t, setup{Rules: teamRules, ForwardAuth: true})
 	expect := func(path, headers, want string) {
 		t.Helper()
-		r := n.sendRaw(extAuthz("GET", path, headers, ""))
+		r := sendRaw(n, extAuthz("GET", path, headers, ""))
 		if got := fmt.Sprintln(r.Status, r.Header["X-Left"], r.Header["Content-Type"], r.Body); !strings.Contains(got, want) {
 			t.Errorf("%s %q: got %s, want %s", path, headers, got, want)
 		}
@@ -33,7 +33,7 @@ func TestForwardAuthReadsParamsOfTrustedProxies(t *testing.T) {
 	invalid := func(path, headers, logged string) {
 		t.Helper()
 		expect(path, headers, undecidable)
-		n.logged(logged)
+		loggedBy(n, logged)
 	}
 	const allowed, refused = "200 [0] []", `402 [0] [application/problem+json] {"title":"team"}`
 	const missing = `field=x-org error="the bucket \"team\" needs params.org"`
@@ -47,35 +47,35 @@ func TestForwardAuthReadsParamsOfTrustedProxies(t *testing.T) {
 	invalid("/net", "X-Forwarded-For: unknown\r\n", "field=x-forwarded-for")
 	invalid("/slow", "", "forward-auth cannot release a slot")
 	expect("/a", "X-Org: other\r\n", allowed)
-	n.limiter.SetPolicy(parsed(t, strings.Replace(teamRules, "127.0.0.1", "192.0.2.9", 1)))
+	n.Limiter.SetPolicy(parsed(t, strings.Replace(teamRules, "127.0.0.1", "192.0.2.9", 1)))
 	invalid("/a", "X-Org: untrusted\r\n", missing)
-	n.limiter.SetPolicy(parsed(t, strings.Replace(teamRules, "hold: 1m", "hold: 1m, enforce: false", 1)))
+	n.Limiter.SetPolicy(parsed(t, strings.Replace(teamRules, "hold: 1m", "hold: 1m, enforce: false", 1)))
 	expect("/slow", "", "200 [] []")
 }
 
 func TestForwardAuthForbidsCachingOfRefusals(t *testing.T) {
-	n := start(t, setup{rules: teamRules, forwardAuth: true})
+	n := start(t, setup{Rules: teamRules, ForwardAuth: true})
 	ask := func(path string) string {
-		r := n.sendRaw(extAuthz("GET", path, "", ""))
+		r := sendRaw(n, extAuthz("GET", path, "", ""))
 		return fmt.Sprint(r.Status, r.Header["Cache-Control"])
 	}
 	same(t, "allowed", ask("/net"), "200 []")
 	same(t, "refused", ask("/net"), "402 [no-store]")
 	same(t, "undecidable", ask("/a"), "400 [no-store]")
-	n.limiter.SetPolicy(parsed(t, strings.Replace(teamRules, "{content-type", "{cache-control: private, content-type", 1)))
+	n.Limiter.SetPolicy(parsed(t, strings.Replace(teamRules, "{content-type", "{cache-control: private, content-type", 1)))
 	same(t, "with the policy's header", ask("/net"), "402 [private]")
 }
 
 func TestServedDescriptionFollowsThePolicy(t *testing.T) {
-	n := start(t, setup{rules: oneBucket})
+	n := start(t, setup{Rules: oneBucket})
 	call := apitest.Call{
 		Method: "POST", Path: "/v1/decide", Body: []byte(`{"route":"GET /a","caller":{"credential":"api_key"}}`),
 		Status: 200, Header: map[string][]string{"Content-Type": {"application/json"}},
 		Answer: []byte(`{"allowed":false,"reason":"bucket","status":402,"headers":{"X":"y"},"body":[],"effects":[],"degraded":false,"buckets":[]}`),
 	}
 	for rules, want := range map[string]bool{teamRules: true, oneBucket + "response: {headers: always}": false} {
-		n.limiter.SetPolicy(parsed(t, rules))
-		served, err := apitest.Read([]byte(n.send("GET", n.api+"/openapi.json", "").Body))
+		n.Limiter.SetPolicy(parsed(t, rules))
+		served, err := apitest.Read([]byte(n.Send("GET", n.API+"/openapi.json", "").Body))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -84,30 +84,30 @@ func TestServedDescriptionFollowsThePolicy(t *testing.T) {
 }
 
 func TestForwardAuthShowsBucketsOnlyToTheOperator(t *testing.T) {
-	n := start(t, setup{rules: strings.Replace(teamRules, "key: [subnet]", "key: [account]", 1), forwardAuth: true})
-	same(t, "body", n.forward("GET", "/net").Body, undecidable)
-	same(t, "for nginx", n.sendAs("GET", n.api+"/v1/forward-auth?refusal=403", "",
+	n := start(t, setup{Rules: strings.Replace(teamRules, "key: [subnet]", "key: [account]", 1), ForwardAuth: true})
+	same(t, "body", forward(n, "GET", "/net").Body, undecidable)
+	same(t, "for nginx", n.SendAs("GET", n.API+"/v1/forward-auth?refusal=403", "",
 		"X-Forwarded-Method", "GET", "X-Forwarded-Uri", "/net", "X-Forwarded-For", "192.0.2.7").Header.Get("X-Weir-Body"), undecidable)
-	n.logged(`bucket \"net\"`)
-	n.logged("field=x-weir-account")
+	loggedBy(n, `bucket \"net\"`)
+	loggedBy(n, "field=x-weir-account")
 }
 
 const undecidable = `{"type":"about:blank","title":"Bad Request","status":400,"detail":"a required value, such as an API key, is missing or invalid"}`
 
-// logged checks that the latest line of the log contains the text.
-func (n *node) logged(text string) {
-	n.t.Helper()
-	lines := strings.Split(strings.TrimSpace(n.log.String()), "\n")
+// loggedBy checks that the latest line of the log contains the text.
+func loggedBy(n *node, text string) {
+	n.T.Helper()
+	lines := strings.Split(strings.TrimSpace(n.Log.String()), "\n")
 	if last := lines[len(lines)-1]; !strings.Contains(last, text) {
-		n.t.Errorf("the log lacks %s: %s", text, last)
+		n.T.Errorf("the log lacks %s: %s", text, last)
 	}
 }
 
 func TestRateLimitPolicyOfSlotsHasAUnitAndNoWindow(t *testing.T) {
-	n := start(t, setup{rules: "version: 1\nratelimit_headers: draft-10\nbuckets: {running: {limit: 1, hold: 30s}}\nroutes: {GET /a: [running]}"})
+	n := start(t, setup{Rules: "version: 1\nratelimit_headers: draft-10\nbuckets: {running: {limit: 1, hold: 30s}}\nroutes: {GET /a: [running]}"})
 	for _, want := range []string{`"running";r=0`, `"running";r=0;t=1`} {
 		var d struct{ Headers map[string]string }
-		if err := json.Unmarshal([]byte(n.decide(`{"route":"GET /a","caller":{"account":"1"}}`)), &d); err != nil {
+		if err := json.Unmarshal([]byte(n.Decide(`{"route":"GET /a","caller":{"account":"1"}}`)), &d); err != nil {
 			t.Fatal(err)
 		}
 		same(t, "policy", d.Headers["RateLimit-Policy"], `"running";q=1;qu="concurrent-requests"`)
@@ -116,11 +116,11 @@ func TestRateLimitPolicyOfSlotsHasAUnitAndNoWindow(t *testing.T) {
 }
 
 func TestForwardAuthSendsATextAsItIs(t *testing.T) {
-	n := start(t, setup{forwardAuth: true, rules: `version: 1
+	n := start(t, setup{ForwardAuth: true, Rules: `version: 1
 buckets: {b: {limit: 0, window: 1h, refusal: {body: "Zu \"spät\".\nWarte {retry_after} s.\n"}}}
 routes: {ANY /*: [b]}`})
 	for query, want := range map[string]string{"": "429 ", "?refusal=403": `403 Zu "spät". Warte 3600 s.`} {
-		r := n.sendRaw("GET /v1/forward-auth" + query + " HTTP/1.1\r\nHost: weir\r\nX-Forwarded-Method: PUT\r\nX-Forwarded-Uri: /a\r\nX-Forwarded-For: 192.0.2.7\r\n\r\n")
+		r := sendRaw(n, "GET /v1/forward-auth"+query+" HTTP/1.1\r\nHost: weir\r\nX-Forwarded-Method: PUT\r\nX-Forwarded-Uri: /a\r\nX-Forwarded-For: 192.0.2.7\r\n\r\n")
 		same(t, "status and copy", fmt.Sprint(r.Status, " ", r.Header.Get("X-Weir-Body")), want)
 		same(t, "type and body", r.Header.Get("Content-Type")+"\n"+r.Body, "text/plain; charset=utf-8\nZu \"spät\".\nWarte 3600 s.\n")
 	}

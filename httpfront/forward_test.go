@@ -9,6 +9,7 @@ import (
 
 	"weir/httpfront/internal/server"
 	"weir/tests/kit/apitest"
+	"weir/tests/kit/fronttest"
 )
 
 // forwardRules has each kind of limit that can apply to forward-auth.
@@ -32,9 +33,9 @@ routes:
 
 // forward sends the request of a proxy for a client at 192.0.2.7, behind another proxy. It adds
 // the given headers.
-func (n *node) forward(method, target string, headers ...string) apitest.Reply {
-	n.t.Helper()
-	return n.sendAs("GET", n.api+"/v1/forward-auth", "", append(headers,
+func forward(n *node, method, target string, headers ...string) apitest.Reply {
+	n.T.Helper()
+	return n.SendAs("GET", n.API+"/v1/forward-auth", "", append(headers,
 		"X-Forwarded-Method", method, "X-Forwarded-Uri", target, "X-Forwarded-For", "203.0.113.9, 192.0.2.7, 10.0.0.1")...)
 }
 
@@ -52,46 +53,46 @@ func limits(r apitest.Reply) string {
 }
 
 func TestForwardAuthIsOff(t *testing.T) {
-	n := start(t, setup{rules: forwardRules})
-	same(t, "not switched on", n.forward("GET", "/health").Status, 404)
+	n := start(t, setup{Rules: forwardRules})
+	same(t, "not switched on", forward(n, "GET", "/health").Status, 404)
 }
 
 func TestForwardAuthNotReady(t *testing.T) {
-	n := start(t, setup{rules: forwardRules, forwardAuth: true, notReady: true})
-	r := n.sendAs("GET", n.api+"/v1/forward-auth?refusal=403", "")
+	n := start(t, setup{Rules: forwardRules, ForwardAuth: true, NotReady: true})
+	r := n.SendAs("GET", n.API+"/v1/forward-auth?refusal=403", "")
 	same(t, "status", r.Status, 503)
 	same(t, "headers", limits(r), "Retry-After=1")
 }
 
 // The answer is the refusal for the client, or has only headers.
 func TestForwardAuthAnswers(t *testing.T) {
-	n := start(t, setup{rules: forwardRules, forwardAuth: true})
+	n := start(t, setup{Rules: forwardRules, ForwardAuth: true})
 	const path = "/api/v1/shops/4%32/orders?page=2"
 	for range 2 {
-		r := n.forward("GET", path)
+		r := forward(n, "GET", path)
 		same(t, "allowed", r.Status, 200)
 		same(t, "body", r.Body, "")
 		same(t, "headers of who has no account", limits(r), "")
 	}
 	const body = `{"code":"RATE_LIMITED","message":"` + english + `","global":false,"retry_after":5}`
-	r := n.forward("HEAD", "/shops/42/orders")
+	r := forward(n, "HEAD", "/shops/42/orders")
 	same(t, "refused", r.Status, 429)
 	same(t, "body", r.Body, body)
 	same(t, "type", r.Header.Get("Content-Type"), "application/json")
 	same(t, "headers", limits(r), "Retry-After=5 X-RateLimit-Scope=user X-RateLimit-Limit=2 X-RateLimit-Remaining=0 "+
 		"X-RateLimit-Reset=1767225610 X-RateLimit-Reset-After=10 X-RateLimit-Bucket=352864a12ec0d923")
-	same(t, "another shop", n.forward("GET", "/shops/43/orders").Status, 200)
+	same(t, "another shop", forward(n, "GET", "/shops/43/orders").Status, 200)
 
 	// An unknown route counts against the global bucket, and so did the requests before.
-	same(t, "the fifth", n.forward("GET", "/nowhere").Status, 200)
-	r = n.forward("GET", "/nowhere")
+	same(t, "the fifth", forward(n, "GET", "/nowhere").Status, 200)
+	r = forward(n, "GET", "/nowhere")
 	same(t, "beyond the global limit", r.Status, 429)
 	same(t, "headers", limits(r), "Retry-After=2 X-RateLimit-Scope=global X-RateLimit-Global=true")
-	same(t, "a route without buckets", n.forward("GET", "/health").Status, 200)
-	same(t, "the same, written oddly", n.forward("GET", "//health").Status, 429)
+	same(t, "a route without buckets", forward(n, "GET", "/health").Status, 200)
+	same(t, "the same, written oddly", forward(n, "GET", "//health").Status, 429)
 
 	// Answers for a webhook describe its limit.
-	r = n.forward("POST", "/hooks/7/secret")
+	r = forward(n, "POST", "/hooks/7/secret")
 	same(t, "headers", limits(r), "X-RateLimit-Limit=3 X-RateLimit-Remaining=2 X-RateLimit-Reset=1767225610 X-RateLimit-Reset-After=10 X-RateLimit-Bucket=75a0a462861c7723")
 	same(t, "body", r.Body, "")
 	same(t, "type", r.Header.Get("Content-Type"), "")
@@ -107,16 +108,16 @@ routes:
   GET /shops/:shop_id: ["shop::shop_id"]
   GET /shops/:shop_id/orders: ["shop::shop_id", "orders::shop_id"]
 `
-	n := start(t, setup{rules: rules, forwardAuth: true})
-	same(t, "first", n.forward("GET", "/shops/42;1/orders").Status, 200)
-	same(t, "second", n.forward("GET", "/shops/42%2Forders").Status, 200)
+	n := start(t, setup{Rules: rules, ForwardAuth: true})
+	same(t, "first", forward(n, "GET", "/shops/42;1/orders").Status, 200)
+	same(t, "second", forward(n, "GET", "/shops/42%2Forders").Status, 200)
 	for _, path := range []string{"/shops/42/orders", "/shops/%34%32/orders", "/shops/42;1/orders", "/shops/42;2/orders", "/shops/42%3b3/orders",
 		"/shops/42%2Forders", "/shops/42%2forders;x", "/shops%5C42/orders", "/shops//42/orders", "/shops/x/../42/orders", "/shops/42/orders;jsessionid=1",
 		"/Shops/42/Orders", "/shops/42/orders/", "/shops/42/orders.json", "/index.php/shops/42/orders", "/shops/42/orders;/x/y"} {
-		same(t, path, n.forward("GET", path).Status, 429)
+		same(t, path, forward(n, "GET", path).Status, 429)
 	}
-	same(t, "another shop", n.forward("GET", "/shops/43/orders").Status, 200)
-	same(t, "another route", n.forward("GET", "/shops/42").Status, 200)
+	same(t, "another shop", forward(n, "GET", "/shops/43/orders").Status, 200)
+	same(t, "another route", forward(n, "GET", "/shops/42").Status, 200)
 }
 
 // If servers may read a path as one of two routes, it counts against both, but only once
@@ -133,18 +134,18 @@ routes:
   GET /search/:text: ["all", "search"]
   GET /search/:scope/:text: ["all", "scoped"]
 `
-	n := start(t, setup{rules: rules, forwardAuth: true})
-	r := n.forward("GET", "/search/a%2Fb")
+	n := start(t, setup{Rules: rules, ForwardAuth: true})
+	r := forward(n, "GET", "/search/a%2Fb")
 	same(t, "status", r.Status, 200)
 	same(t, "left", r.Header.Get("RateLimit"), `"global";r=99;t=3564,"all";r=9;t=3240,"search";r=19;t=3420,"scoped";r=29;t=3480`)
 }
 
 // For proxies that understand only 403, headers have the real status and body, in ASCII.
 func TestRefusalAs403(t *testing.T) {
-	n := start(t, setup{rules: forwardRules, forwardAuth: true})
+	n := start(t, setup{Rules: forwardRules, ForwardAuth: true})
 	ask := func(target string, headers ...string) apitest.Reply {
 		t.Helper()
-		return n.sendAs("GET", n.api+"/v1/forward-auth?refusal=403", "", append(headers, "X-Forwarded-Method", "GET", "X-Forwarded-Uri", target)...)
+		return n.SendAs("GET", n.API+"/v1/forward-auth?refusal=403", "", append(headers, "X-Forwarded-Method", "GET", "X-Forwarded-Uri", target)...)
 	}
 	seen := []string{"X-Forwarded-For", "192.0.2.7, 10.0.0.1", "Accept-Language", "ja"}
 	for range 2 {
@@ -179,21 +180,21 @@ func TestRefusalAs403(t *testing.T) {
 	r = ask("/shops/%c0%ae/orders", seen...)
 	same(t, "a malformed path", r.Status, 403)
 	same(t, "headers", limits(r), `X-Weir-Status=400 X-Weir-Body={"type":"about:blank","title":"Bad Request","status":400,"detail":"the path is malformed"}`)
-	r = n.sendAs("GET", n.api+"/v1/forward-auth?refusal=429", "")
+	r = n.SendAs("GET", n.API+"/v1/forward-auth?refusal=429", "")
 	same(t, "another status", r.Status, 400)
 	same(t, "beyond the BMP", asciiJSON([]byte(`"é😀"`)), `"\u00e9\ud83d\ude00"`)
 }
 
 // The address counts as trusted proxies have seen it, in any notation.
 func TestForwardedAddress(t *testing.T) {
-	n := start(t, setup{rules: "version: 1\nglobal: {limit: 1, window: 1h}\nclient_ip: {header: X-Client, trusted_hops: 2}\n", forwardAuth: true})
+	n := start(t, setup{Rules: "version: 1\nglobal: {limit: 1, window: 1h}\nclient_ip: {header: X-Client, trusted_hops: 2}\n", ForwardAuth: true})
 	ask := func(lines ...string) int {
 		t.Helper()
 		headers := []string{"X-Forwarded-Method", "GET", "X-Forwarded-Uri", "/", "X-Forwarded-For", "198.51.100.1, 198.51.100.2"}
 		for _, line := range lines {
 			headers = append(headers, "X-Client", line)
 		}
-		return n.sendAs("GET", n.api+"/v1/forward-auth", "", headers...).Status
+		return n.SendAs("GET", n.API+"/v1/forward-auth", "", headers...).Status
 	}
 	for _, c := range []struct {
 		want  int
@@ -231,10 +232,10 @@ func TestForwardedIdentity(t *testing.T) {
 	var n *node // the latest
 	ask := func(t *testing.T, rules string, headers ...string) (first apitest.Reply, refused int) {
 		t.Helper()
-		n = start(t, setup{rules: rules, forwardAuth: true})
-		first = n.forward("GET", "/shops/1/orders", headers...)
+		n = start(t, setup{Rules: rules, ForwardAuth: true})
+		first = forward(n, "GET", "/shops/1/orders", headers...)
 		for range 7 {
-			if n.forward("GET", "/shops/1/orders", headers...).Status != 200 {
+			if forward(n, "GET", "/shops/1/orders", headers...).Status != 200 {
 				refused++
 			}
 		}
@@ -251,13 +252,13 @@ func TestForwardedIdentity(t *testing.T) {
 		same(t, "refused though exempt", refused, 0)
 		r, _ = ask(t, forwardRules, append(bot, "X-Weir-Credential", "session")...)
 		same(t, "two credentials", r.Body, undecidable)
-		n.logged(`field=x-weir-credential error="sent with several values"`)
+		loggedBy(n, `field=x-weir-credential error="sent with several values"`)
 		r, _ = ask(t, forwardRules, "X-Weir-Account", "1", "X-Weir-Credential", "cookie")
 		same(t, "no such credential", r.Body, undecidable)
-		n.logged(`field=x-weir-credential error="unknown credential \"cookie\"; use session, bot, bearer or admin_api_key"`)
+		loggedBy(n, `field=x-weir-credential error="unknown credential \"cookie\"; use session, bot, bearer or admin_api_key"`)
 		r, _ = ask(t, forwardRules, "X-Weir-Bot", "1")
 		same(t, "no boolean", r.Body, undecidable)
-		n.logged(`field=x-weir-bot error="true or false is wanted"`)
+		loggedBy(n, `field=x-weir-bot error="true or false is wanted"`)
 	})
 	forged := append(bot, "X-Weir-Flags", "FREE", "X-Weir-Bot", "true", "X-Weir-Locale", "ja")
 	for what, edit := range map[string][2]string{
@@ -280,7 +281,7 @@ func TestForwardedIdentity(t *testing.T) {
 
 // A client cannot get another limit with forged headers.
 func TestForgedForwards(t *testing.T) {
-	n := start(t, setup{rules: forwardRules, forwardAuth: true})
+	n := start(t, setup{Rules: forwardRules, ForwardAuth: true})
 	for what, headers := range map[string][]string{
 		"another path":     {"X-Forwarded-Uri", "/health"},
 		"another method":   {"X-Forwarded-Method", "POST"},
@@ -293,19 +294,19 @@ func TestForgedForwards(t *testing.T) {
 			target = "/hooks/7/../8/x/../../../shops/1/orders"
 			headers = []string{"X-Original-URI", "/shops/1/orders"}
 		}
-		same(t, what, n.forward("GET", target, headers...).Status, 400)
+		same(t, what, forward(n, "GET", target, headers...).Status, 400)
 	}
-	same(t, "without method", n.sendAs("GET", n.api+"/v1/forward-auth", "", "X-Original-URI", "/").Body,
+	same(t, "without method", n.SendAs("GET", n.API+"/v1/forward-auth", "", "X-Original-URI", "/").Body,
 		`{"type":"about:blank","title":"Bad Request","status":400,"detail":"missing; the proxy is to send the request's method","field":"x-forwarded-method"}`)
-	same(t, "without path", n.sendAs("GET", n.api+"/v1/forward-auth", "", "X-Original-Method", "GET").Body,
+	same(t, "without path", n.SendAs("GET", n.API+"/v1/forward-auth", "", "X-Original-Method", "GET").Body,
 		`{"type":"about:blank","title":"Bad Request","status":400,"detail":"missing; the proxy is to send the request's path","field":"x-forwarded-uri"}`)
 }
 
 // The request of a proxy may have the headers and the body of the client's request.
 func TestHeadersOfSubRequests(t *testing.T) {
-	n := start(t, setup{rules: "version: 1\n", forwardAuth: true})
+	n := start(t, setup{Rules: "version: 1\n", ForwardAuth: true})
 	for _, method := range []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS", "PROPFIND"} {
-		r := n.sendAs(method, n.api+"/v1/forward-auth", "no JSON", "Host", "shop.example", "Origin", "https://shop.example",
+		r := n.SendAs(method, n.API+"/v1/forward-auth", "no JSON", "Host", "shop.example", "Origin", "https://shop.example",
 			"Content-Type", "multipart/form-data; boundary=x", "Authorization", "Basic Zm9vOmJhcg==", "Cookie", "a=b",
 			"X-Original-Method", "POST", "X-Original-URI", "/", "X-Forwarded-For", "192.0.2.1")
 		same(t, method, r.Status, 200)
@@ -331,14 +332,14 @@ routes:
 // The headers of the IETF draft agree with X-RateLimit-*.
 func TestRateLimitFields(t *testing.T) {
 	decide := func(n *node, request string) string {
-		n.t.Helper()
-		headers := parse[struct {
+		n.T.Helper()
+		headers := fronttest.Parse[struct {
 			Allowed, Degraded      bool
 			Reason                 string
 			Status                 int
 			Headers                map[string]string
 			Body, Effects, Buckets any
-		}](n.t, n.decide(request)).Headers
+		}](n.T, n.Decide(request)).Headers
 		var lines []string
 		for _, name := range []string{"Retry-After", "RateLimit-Policy", "RateLimit", "RateLimit-Limit", "RateLimit-Remaining", "RateLimit-Reset"} {
 			if value, ok := headers[name]; ok {
@@ -376,7 +377,7 @@ func TestRateLimitFields(t *testing.T) {
 		},
 	} {
 		t.Run(draft, func(t *testing.T) {
-			n := start(t, setup{rules: strings.Replace(fieldRules, "DRAFT", draft, 1)})
+			n := start(t, setup{Rules: strings.Replace(fieldRules, "DRAFT", draft, 1)})
 			same(t, "one of four", decide(n, a), want[0])
 			same(t, "two buckets whose names are alike", decide(n, b), want[1])
 			same(t, "a look at full buckets", decide(n, strings.Replace(peek(a), `"account":"1"`, `"account":"3"`, 1)), want[2])
@@ -389,7 +390,7 @@ func TestRateLimitFields(t *testing.T) {
 			same(t, "an address that others have used up", decide(n, strings.Replace(a, `"account":"1"`, `"account":"5"`, 1)), want[4])
 			same(t, "exempt", decide(n, strings.Replace(a, `"account":"1"`, `"account":"1","flags":["FREE"]`, 1)), "")
 			same(t, "a route without buckets", decide(n, `{"route":"GET /none","caller":{"account":"1"}}`), "")
-			n.clock.Advance(2600 * time.Millisecond)
+			n.Clock.Advance(2600 * time.Millisecond)
 			same(t, "who has waited", decide(n, other) != "", draft != "none")
 		})
 	}
@@ -411,8 +412,8 @@ func (forwardedHead) Peer() netip.Addr    { return netip.AddrFrom4([4]byte{127, 
 // FuzzForwardAuth sends any headers. The answer must be an empty 200, or a 403 whose headers have
 // the refusal.
 func FuzzForwardAuth(f *testing.F) {
-	n := newFront(f, setup{rules: forwardRules, forwardAuth: true})
-	n.open()
+	n := newFront(f, setup{Rules: forwardRules, ForwardAuth: true})
+	n.Open()
 	f.Add("GET", "/shops/1/orders", "192.0.2.1, 10.0.0.1", "1001", "bot", "FREE,BIG")
 	f.Add("", "/%2e%2e//;/x", ",,", "", "x", ",")
 	f.Fuzz(func(t *testing.T, method, target, address, account, credential, flags string) {
@@ -423,7 +424,7 @@ func FuzzForwardAuth(f *testing.F) {
 		} {
 			head[strings.ToLower(name)] = value
 		}
-		a := n.front.forwardAuth(&server.Request{Context: t.Context(), Received: time.Now(), Head: head})
+		a := n.Front.(*Front).forwardAuth(&server.Request{Context: t.Context(), Received: time.Now(), Head: head})
 		headers := make(map[string]string)
 		for _, h := range a.Headers {
 			headers[h.Name] = h.Value

@@ -5,18 +5,7 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"weir/cluster"
-	"weir/shard"
 )
-
-// smallRoom configures a node with room for the given number of buckets.
-func smallRoom(onFull string, buckets int64) setup {
-	return setup{
-		rules:  strings.Replace(callerAndEmail("local"), "version: 1\n", "version: 1\non_full: "+onFull+"\n", 1),
-		change: func(c *cluster.Config) { c.Room = shard.NewRoom(buckets) },
-	}
-}
 
 func ofAddress(last int) string {
 	return fmt.Sprintf(`{"route":"GET /plain","caller":{"ip":"192.0.2.%d"}}`, last)
@@ -42,18 +31,18 @@ func TestFullOfLiveBuckets(t *testing.T) {
 		t.Run(c.onFull, func(t *testing.T) {
 			n := start(t, smallRoom(c.onFull, 16))
 			for i := range 8 {
-				same(t, "there is room", n.decide(plainOf(fmt.Sprint(i), "")), fresh)
+				same(t, "there is room", n.Decide(plainOf(fmt.Sprint(i), "")), fresh)
 			}
 			for i := range 10 {
-				same(t, "there is none", n.decide(plainOf(fmt.Sprint(8+i%2), "")), c.answer)
+				same(t, "there is none", n.Decide(plainOf(fmt.Sprint(8+i%2), "")), c.answer)
 			}
-			same(t, "a look", n.decide(peek(plainOf("8", ""))), c.look)
+			same(t, "a look", n.Decide(peek(plainOf("8", ""))), c.look)
 			// Existing buckets still count.
-			n.decide(plainOf("0", ""))
-			if third := n.decide(plainOf("0", "")); !strings.Contains(third, `"allowed":false`) || !strings.Contains(third, `"retry_after":5`) {
+			n.Decide(plainOf("0", ""))
+			if third := n.Decide(plainOf("0", "")); !strings.Contains(third, `"allowed":false`) || !strings.Contains(third, `"retry_after":5`) {
 				t.Errorf("the third of a bucket that is held: %s", third)
 			}
-			same(t, "counted", n.scrape("weir_bucket_capacity", "weir_buckets_held", "weir_full_total"),
+			same(t, "counted", n.Scrape("weir_bucket_capacity", "weir_buckets_held", "weir_full_total"),
 				"weir_bucket_capacity 16\nweir_buckets_held 16\n"+c.counted)
 		})
 	}
@@ -63,24 +52,24 @@ func TestFullOfLiveBuckets(t *testing.T) {
 // others.
 func TestAddressesCannotFillTheRoom(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
-		n := w.start(smallRoom("refuse", 16))
+		n := w.Start(smallRoom("refuse", 16))
 		allowed := func(answer string) bool { return strings.HasPrefix(answer, `{"allowed":true`) }
 		for i := range 10 {
-			if got := allowed(n.decide(ofAddress(i))); got != (i < 4) {
+			if got := allowed(n.Decide(ofAddress(i))); got != (i < 4) {
 				t.Errorf("address %d: allowed %t", i, got)
 			}
 		}
 		for i := range 5 {
-			if got := allowed(n.decide(plainOf(fmt.Sprint(i), ""))); got != (i < 4) {
+			if got := allowed(n.Decide(plainOf(fmt.Sprint(i), ""))); got != (i < 4) {
 				t.Errorf("account %d: allowed %t", i, got)
 			}
 		}
-		w.clock.Advance(time.Minute)
+		w.Clock.Advance(time.Minute)
 		time.Sleep(1100 * time.Millisecond) // a full node then sweeps all tables
-		if !allowed(n.decide(ofAddress(99))) {
+		if !allowed(n.Decide(ofAddress(99))) {
 			t.Error("there is no room after all buckets have drained")
 		}
-		if !allowed(n.decide(plainOf("99", ""))) {
+		if !allowed(n.Decide(plainOf("99", ""))) {
 			t.Error("there is no room for an account after all buckets have drained")
 		}
 	})

@@ -89,11 +89,11 @@ func FuzzDecide(f *testing.F) {
 		f.Add([]byte(seed))
 	}
 	// The front does not serve, so hardly anything else allocates meanwhile.
-	n := newFront(f, setup{rules: fuzzRules})
-	n.open()
-	n.answer(f, n.front.decide, []byte(fuzzSeeds[0])) // allocate everything that is reused
+	n := newFront(f, setup{Rules: fuzzRules})
+	n.Open()
+	answerOf(n, f, n.Front.(*Front).decide, []byte(fuzzSeeds[0])) // allocate everything that is reused
 	f.Fuzz(func(t *testing.T, body []byte) {
-		a := n.answer(t, n.front.decide, body)
+		a := answerOf(n, t, n.Front.(*Front).decide, body)
 		body = bytes.TrimPrefix(body, []byte("\ufeff"))
 		isArray := bytes.HasPrefix(bytes.TrimLeft(body, " \t\r\n"), []byte("["))
 		switch {
@@ -115,16 +115,16 @@ func FuzzDecide(f *testing.F) {
 	})
 }
 
-// answer returns the answer of a handler. It checks that this is JSON, and how much memory the
+// answerOf returns the answer of a handler. It checks that this is JSON, and how much memory the
 // handler has allocated.
-func (n *node) answer(t testing.TB, handle func(*server.Request) server.Answer, body []byte) (a server.Answer) {
+func answerOf(n *node, t testing.TB, handle func(*server.Request) server.Answer, body []byte) (a server.Answer) {
 	t.Helper()
-	n.clock.Advance(2 * time.Second) // drain the buckets of earlier bodies
+	n.Clock.Advance(2 * time.Second) // drain the buckets of earlier bodies
 	used, most := uint64(math.MaxUint64), ceiling(body)
 	for try := 0; try < 3 && used > most; try++ { // the cluster may allocate at the same time
 		// Whether a pool has memory is chance, so start with empty ones.
-		n.front.calls = sync.Pool{New: n.front.calls.New}
-		n.front.checks = sync.Pool{New: n.front.checks.New}
+		n.Front.(*Front).calls = sync.Pool{New: n.Front.(*Front).calls.New}
+		n.Front.(*Front).checks = sync.Pool{New: n.Front.(*Front).checks.New}
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
 		a = handle(&server.Request{Context: context.Background(), ContentType: "application/json", Body: body})

@@ -34,12 +34,12 @@ const (
 	opening      = 10 * time.Millisecond // a crowd of connections opens with pauses
 )
 
-func (w *world) backlog() *backlog {
+func newBacklog(w *world) *backlog {
 	b := &backlog{queue: admission.NewSized(backlogUnits, func() bool { return false })}
 	for range backlogUnits {
 		b.running = append(b.running, b.queue.Join(admission.Call{}))
 	}
-	groups := &w.together(setup{rules: backlogRules, forwardAuth: true, queue: b.queue}, "n1", "n2")[0].front.groups
+	groups := &w.Together(setup{Rules: backlogRules, ForwardAuth: true, Queue: b.queue}, "n1", "n2")[0].Front.(*Front).groups
 	decide := groups.decideTogether
 	groups.decideTogether = func(ctx context.Context, batches ...*limiter.Batch) {
 		if b.panics.Load() {
@@ -87,10 +87,10 @@ func TestOnlyLateSingleTakesFormGroups(t *testing.T) {
 		{"/v1/decide", `{"action":"peek",` + plainTake[1:], timing.LongWait, "[] map[200:40]"},
 	} {
 		virtually(t, func(t *testing.T, w *world) {
-			b := w.backlog()
+			b := newBacklog(w)
 			var conns []*apitest.Conn
 			for range 40 {
-				conns = append(conns, w.begin(caller, c.path, c.body))
+				conns = append(conns, begin(w, caller, c.path, c.body))
 			}
 			b.release(c.wait)
 			statuses := map[int]int{}
@@ -110,12 +110,12 @@ func TestTracedCallJoinsNoGroup(t *testing.T) {
 
 func TestEachCallOfAGroupGetsItsOwnAnswer(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
-		b := w.backlog()
-		invalid := w.begin(caller, "/v1/decide", `{"buckets":["unknown"],"caller":{"account":"1"}}`)
-		w.begin(caller, "/v1/decide", plainTake).Close()
+		b := newBacklog(w)
+		invalid := begin(w, caller, "/v1/decide", `{"buckets":["unknown"],"caller":{"account":"1"}}`)
+		begin(w, caller, "/v1/decide", plainTake).Close()
 		var conns []*apitest.Conn
 		for i := 1; i <= 9; i++ {
-			conns = append(conns, w.begin(caller, "/v1/decide", fmt.Sprintf(`{"route":"GET /plain","cost":%d,"caller":{"account":"%[1]d"}}`, i)))
+			conns = append(conns, begin(w, caller, "/v1/decide", fmt.Sprintf(`{"route":"GET /plain","cost":%d,"caller":{"account":"%[1]d"}}`, i)))
 		}
 		b.release(timing.Stale)
 		var left []string
@@ -130,12 +130,12 @@ func TestEachCallOfAGroupGetsItsOwnAnswer(t *testing.T) {
 
 func TestGroupKeepsEveryKindOfLimit(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
-		b := w.backlog()
+		b := newBacklog(w)
 		conns := map[string][]*apitest.Conn{}
 		for range 10 {
 			for _, bucket := range []string{"plain", "window", "fixed", "rolling", "slots", "shadow"} {
 				body := fmt.Sprintf(`{"buckets":[%q],"caller":{"account":"1"}}`, bucket)
-				conns[bucket] = append(conns[bucket], w.begin(caller, "/v1/decide", body))
+				conns[bucket] = append(conns[bucket], begin(w, caller, "/v1/decide", body))
 			}
 		}
 		b.release(timing.LongWait)
@@ -154,10 +154,10 @@ func TestGroupKeepsEveryKindOfLimit(t *testing.T) {
 
 func TestPanicFailsTheWholeGroup(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
-		b := w.backlog()
+		b := newBacklog(w)
 		b.panics.Store(true)
-		first := w.begin(caller, "/v1/decide", plainTake)
-		second := w.begin(caller, "/v1/decide", plainTake)
+		first := begin(w, caller, "/v1/decide", plainTake)
+		second := begin(w, caller, "/v1/decide", plainTake)
 		b.release(timing.LongWait)
 		same(t, "statuses", fmt.Sprint(first.Receive().Status, second.Receive().Status), "500 500")
 	})

@@ -9,10 +9,10 @@ import (
 
 func TestSingleForwardedRequestNamesItsOwner(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
-		n1, _ := w.pair(oneBucket)
-		near, far := plainOf(n1.account("n1"), ""), plainOf(n1.account("n2"), "")
+		n1, _ := w.Pair(oneBucket)
+		near, far := plainOf(n1.Account("n1"), ""), plainOf(n1.Account("n2"), "")
 		for body, want := range map[string]string{near: "", far: "n1 n2", "[" + far + "]": "n1 n2", "[" + far + "," + far + "]": ""} {
-			same(t, body, n1.send("POST", n1.api+"/v1/decide", body).Header.Get("Weir-Hop"), want)
+			same(t, body, n1.Send("POST", n1.API+"/v1/decide", body).Header.Get("Weir-Hop"), want)
 		}
 	})
 }
@@ -26,11 +26,11 @@ buckets:
 routes: {GET /plain: [plain, own], GET /shared: [plain, own, org]}
 `
 	virtually(t, func(t *testing.T, w *world) {
-		n1, _ := w.pair(rules)
-		shared := func(body string) string { return n1.send("POST", n1.api+"/v1/decide", body).Header.Get("Weir-Shared") }
+		n1, _ := w.Pair(rules)
+		shared := func(body string) string { return n1.Send("POST", n1.API+"/v1/decide", body).Header.Get("Weir-Shared") }
 		for _, owner := range []string{"n1", "n2"} {
-			org := n1.find(func(name string) bool {
-				return n1.owner(policy.Request{Route: "GET /shared", Params: policy.Params{"org": name}, Caller: policy.Caller{Account: "7"}}) == owner
+			org := n1.Find(func(name string) bool {
+				return n1.Owner(policy.Request{Route: "GET /shared", Params: policy.Params{"org": name}, Caller: policy.Caller{Account: "7"}}) == owner
 			})
 			body := `{"route":"GET /shared","params":{"org":"` + org + `"},"caller":{"account":"7"}}`
 			same(t, "one request", shared(body), "n1 "+owner)

@@ -14,6 +14,7 @@ import (
 	"weir/httpfront/internal/server"
 	"weir/internal/records"
 	"weir/internal/records/history"
+	"weir/tests/kit/fronttest"
 	"weir/tests/kit/testclock"
 )
 
@@ -48,35 +49,35 @@ allowances:
 type team struct{ *node }
 
 func startTeam(t *testing.T) team {
-	return team{start(t, setup{rules: customerRules, tokens: teamTokens, change: func(c *cluster.Config) { c.Wall = testclock.New().Now }})}
+	return team{start(t, setup{Rules: customerRules, Tokens: teamTokens, Change: func(c *cluster.Config) { c.Wall = testclock.New().Now }})}
 }
 
 // call sends a request such as "POST /v1/why" to the admin port, or with the prefix "api " to the other one.
 func (n team) call(who, request, body string) (int, string) {
-	n.t.Helper()
-	address := n.admin
+	n.T.Helper()
+	address := n.Admin
 	if rest, ok := strings.CutPrefix(request, "api "); ok {
-		address, request = n.api, rest
+		address, request = n.API, rest
 	}
 	method, target, _ := strings.Cut(request, " ")
-	r := n.sendAs(method, address+target, body, "Content-Type", server.TypeJSON, "Authorization", "Bearer "+(who + "----------------")[:16])
+	r := n.SendAs(method, address+target, body, "Content-Type", server.TypeJSON, "Authorization", "Bearer "+(who + "----------------")[:16])
 	return r.Status, strings.TrimSpace(r.Body)
 }
 
 func (n team) do(who, request, body string) string {
-	n.t.Helper()
+	n.T.Helper()
 	status, answer := n.call(who, request, body)
 	if status != 200 {
-		n.t.Fatalf("%s %s: %s", request, body, answer)
+		n.T.Fatalf("%s %s: %s", request, body, answer)
 	}
 	return answer
 }
 
 // hasHistory checks the changes of a customer, the oldest first. A verified author has a star.
 func (n team) hasHistory(query string, want ...string) {
-	n.t.Helper()
+	n.T.Helper()
 	var got []string
-	for _, c := range slices.Backward(parse[struct{ Changes []history.Change }](n.t, n.do("sam", "GET /v1/history?"+query, "")).Changes) {
+	for _, c := range slices.Backward(fronttest.Parse[struct{ Changes []history.Change }](n.T, n.do("sam", "GET /v1/history?"+query, "")).Changes) {
 		if c.Verified {
 			c.By += "*"
 		}
@@ -85,7 +86,7 @@ func (n team) hasHistory(query string, want ...string) {
 		}
 		got = append(got, strings.Join([]string{c.By, c.Action, c.Name, c.Before, c.After, c.Reason}, "|"))
 	}
-	same(n.t, "the history of "+query, strings.Join(got, "\n"), strings.Join(want, "\n"))
+	same(n.T, "the history of "+query, strings.Join(got, "\n"), strings.Join(want, "\n"))
 }
 
 func TestHistoryHasOverridesAndImports(t *testing.T) {
@@ -111,7 +112,7 @@ func TestHistoryHasOverridesAndImports(t *testing.T) {
 		"sam*|unblock||blocked, until 2026-01-01 01:00 UTC||sorry")
 	n.hasHistory("param=org=globex", "Anna Miller*|import|||no plan|")
 	n.hasHistory("account=acme")
-	same(t, "overrides", n.cluster.Records().Size(records.Overrides).Records, 2)
+	same(t, "overrides", n.Cluster.Records().Size(records.Overrides).Records, 2)
 }
 
 func TestNameOfTokenIsTheAuthor(t *testing.T) {
@@ -124,7 +125,7 @@ func TestNameOfTokenIsTheAuthor(t *testing.T) {
 		same(t, answer, strings.Contains(answer, `"by":"Anna Miller"`) && !strings.Contains(answer, "bob"), true)
 	}
 	n.do("anna", "POST /v1/dismiss?by=bob", `{}`)
-	same(t, "the log names bob", strings.Contains(n.log.String(), "bob"), false)
+	same(t, "the log names bob", strings.Contains(n.Log.String(), "bob"), false)
 	n.do("root", "POST /v1/overrides?by=sam", `{"account":"7","limits":{"user":1}}`)
 	n.hasHistory("account=7", "sam|set|||user = 1|")
 }
@@ -150,13 +151,13 @@ func TestHistoryHasCorrectionsOfOperatorsOnly(t *testing.T) {
 	n.do("api", "api POST /v1/decide", `{"buckets":["running"],`+acme+`}`)
 	n.do("sam", "POST /v1/decide", `{"buckets":["running"],`+acme+`,"action":"reset"}`)
 	n.hasHistory("param=org=acme", append(want, "sam*|reset|running|1 of 3|0 of 3|")...)
-	same(t, "the log has the amount", strings.Contains(n.log.String(), `counts="[monthly: from 35 of 5,000 to 0 of 5,000]" by=bob`), true)
-	for e := range n.cluster.Records().Entries() {
+	same(t, "the log has the amount", strings.Contains(n.Log.String(), `counts="[monthly: from 35 of 5,000 to 0 of 5,000]" by=bob`), true)
+	for e := range n.Cluster.Records().Entries() {
 		same(t, "a record has the secret", strings.Contains(string(e), "hunter2"), false)
 	}
 
 	n.do("api", "api POST /v1/decide", `{"method":"GET","path":"/orgs/globex","cost":70}`)
-	n.clock.Advance(32 * 24 * time.Hour)
+	n.Clock.Advance(32 * 24 * time.Hour)
 	n.do("sam", "POST /v1/decide", `{"method":"GET","path":"/orgs/globex","cost":30,"action":"refund","reserved_at":"2026-01-01T00:00:00Z"}`)
 	n.hasHistory("param=org=globex", "sam*|refund 30|monthly|70 in the period until 2026-02-01 00:00 UTC|40 in the period until 2026-02-01 00:00 UTC|")
 
@@ -170,7 +171,7 @@ func TestBlocksNameTheirAccount(t *testing.T) {
 	hashes := make(map[string]string)
 	listed := func() string {
 		var all []string
-		for _, b := range parse[map[string][]map[string]any](t, n.do("root", "GET /v1/blocks", ""))["blocks"] {
+		for _, b := range fronttest.Parse[map[string][]map[string]any](t, n.do("root", "GET /v1/blocks", ""))["blocks"] {
 			name := strings.ReplaceAll(fmt.Sprintf("%v/%v/%v", b["account"], b["credential"], b["application"]), "<nil>", "")
 			all, hashes[name] = append(all, name), b["caller_hash"].(string)
 		}
@@ -183,7 +184,7 @@ func TestBlocksNameTheirAccount(t *testing.T) {
 	same(t, "blocks", listed(), "// 7/bearer/app 7/session/")
 	n.do("root", "GET /v1/top", "")
 	n.do("api", "api POST /v1/decide", `{"buckets":["user"],"caller":{"account":"7"}}`)
-	n.clock.Advance(activity.Step)
+	n.Clock.Advance(activity.Step)
 	if top := n.do("root", "GET /v1/top", ""); !strings.Contains(top, `"refused":1,"account":"7"}`) {
 		t.Errorf("the top does not name the account: %s", top)
 	}
@@ -198,25 +199,6 @@ func TestBlocksNameTheirAccount(t *testing.T) {
 	n.do("root", "POST /v1/overrides", `{"account":"7","limits":{"user":1}}`)
 	n.do("root", "POST /v1/block", byHash+`,"for":"1h"}`)
 	same(t, "by the hash of a known one", listed(), "// 7/bearer/app 7/session/")
-}
-
-func TestSupportReachesOnlyItsEndpointsOnTheAdminPort(t *testing.T) {
-	n := team{labelled(t, setup{rules: oneBucket, tokens: teamTokens, forwardAuth: true})}
-	var reached []string
-	for _, row := range served {
-		field := strings.Fields(row)
-		for listener, prefix := range map[string]string{"api": "api ", "admin": ""} {
-			if field[3] == "none" || !strings.Contains(field[2], listener) {
-				continue
-			}
-			if status, _ := n.call("sam", prefix+field[0]+" "+field[1], "{}"); status != 403 {
-				reached = append(reached, prefix+field[0]+" "+field[1])
-			}
-		}
-	}
-	slices.Sort(reached)
-	same(t, "endpoints", strings.Join(reached, ", "), "DELETE /v1/overrides, GET /v1/customers, GET /v1/history, GET /v1/overrides, GET /v1/routes, "+
-		"GET /v1/session, GET /v1/usage, POST /v1/block, POST /v1/decide, POST /v1/overrides, POST /v1/unblock, POST /v1/why")
 }
 
 func TestSupportChangesOneCustomerAtATime(t *testing.T) {
@@ -250,7 +232,7 @@ func TestSupportChangesOneCustomerAtATime(t *testing.T) {
 		{"POST /v1/unblock", `{"caller_hash":"0123456789abcdef"}`, one + "name an account or a param"},
 	} {
 		status, answer := n.call("sam", test.request, test.body)
-		same(t, test.body, fmt.Sprint(status, " ", parse[map[string]any](t, answer)["detail"]), "403 "+test.want)
+		same(t, test.body, fmt.Sprint(status, " ", fronttest.Parse[map[string]any](t, answer)["detail"]), "403 "+test.want)
 	}
 	status, _ := n.call("sam", "POST /v1/decide?reason="+strings.Repeat("x", 257), monthly+`,"action":"reset"}`)
 	same(t, "too long a reason", status, 400)
@@ -262,10 +244,10 @@ func TestSupportChangesOneCustomerAtATime(t *testing.T) {
 
 func TestSupportBlocksForAtMostThirtyDays(t *testing.T) {
 	const rules = "version: 1\nbuckets: {monthly: {limit: 5, period: month, key: [params.org], flags: {PRO: 50}}}"
-	n := team{start(t, setup{rules: rules, tokens: teamTokens, change: func(c *cluster.Config) { c.Wall = testclock.New().Now }})}
+	n := team{start(t, setup{Rules: rules, Tokens: teamTokens, Change: func(c *cluster.Config) { c.Wall = testclock.New().Now }})}
 	block := func(who, query, end string) string {
 		status, answer := n.call(who, "POST /v1/overrides"+query, `{`+acme+`,"name":"block","blocked":true,`+end+`}`)
-		fields := parse[map[string]any](t, answer)
+		fields := fronttest.Parse[map[string]any](t, answer)
 		return fmt.Sprint(status, " ", fields["field"], " ", fields["detail"])
 	}
 	const (
@@ -307,5 +289,5 @@ func TestAnswersSayWhetherAnAuthorIsVerified(t *testing.T) {
 		same(t, step.who, fmt.Sprint(got), fmt.Sprint(slices.Repeat([]string{step.want}, 12)))
 	}
 	n.do("anna", "POST /v1/dismiss", `{}`)
-	same(t, "the log", strings.Count(n.log.String(), `by="Anna Miller" verified=true`), 3)
+	same(t, "the log", strings.Count(n.Log.String(), `by="Anna Miller" verified=true`), 3)
 }

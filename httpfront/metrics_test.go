@@ -3,7 +3,6 @@ package httpfront
 import (
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -25,24 +24,10 @@ routes:
   GET /none: []
 `
 
-// scrape returns the lines of /metrics that begin with one of the names.
-func (n *node) scrape(names ...string) string {
-	n.t.Helper()
-	r := n.send("GET", n.admin+"/metrics", "")
-	same(n.t, "/metrics", r.Status, 200)
-	var out []string
-	for line := range strings.Lines(r.Body) {
-		if slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(line, name) }) {
-			out = append(out, line)
-		}
-	}
-	return strings.Join(out, "")
-}
-
 // All series that do not depend on requests exist from the start, so that rates are correct.
 func TestMetricsAtTheStart(t *testing.T) {
-	n := start(t, setup{rules: counted})
-	same(t, "weir's own", n.scrape("weir_"), `weir_anonymous_buckets_held 0
+	n := start(t, setup{Rules: counted})
+	same(t, "weir's own", n.Scrape("weir_"), `weir_anonymous_buckets_held 0
 weir_anonymous_counters_held 0
 weir_blocked_total 0
 weir_blocks 0
@@ -171,7 +156,7 @@ weir_webhooks_total{outcome="delivered"} 0
 weir_webhooks_total{outcome="dropped"} 0
 `)
 	for _, name := range []string{"go_goroutines ", "process_cpu_seconds_total "} {
-		if n.scrape(name) == "" {
+		if n.Scrape(name) == "" {
 			t.Errorf("%s is missing", name)
 		}
 	}
@@ -180,7 +165,7 @@ weir_webhooks_total{outcome="dropped"} 0
 // A decision counts for each bucket up to the first refusal. Peeks, bad requests and decisions
 // without a bucket do not count.
 func TestMetricsCountDecisions(t *testing.T) {
-	n := start(t, setup{rules: counted})
+	n := start(t, setup{Rules: counted})
 	plain := `{"route":"GET /plain","caller":{"account":"1"}}`
 	thing := `{"route":"GET /things/:thing_id","params":{"thing_id":"7"},"caller":{"account":"1"}}`
 	mail := func(account string) string {
@@ -202,12 +187,12 @@ func TestMetricsCountDecisions(t *testing.T) {
 		`{"route":"GET /plain"}`,                                                             // 403: nothing
 		`[{"route":"GET /plain","caller":{"account":"5"}},{"rout":1},{"route":"GET /nope"}]`, // global and plain allowed, once
 	} {
-		n.decide(body)
+		n.Decide(body)
 	}
 	for _, body := range []string{`{"route":"GET /nope","caller":{"account":"1"}}`, `{"buckets":["plain"],"caller":1}`, `[]`, `x`} {
-		same(t, body, n.send("POST", n.api+"/v1/decide", body).Status, 400)
+		same(t, body, n.Send("POST", n.API+"/v1/decide", body).Status, 400)
 	}
-	same(t, "decisions", n.scrape("weir_decisions_total", "weir_decision_duration_seconds_count", "weir_calls_total"),
+	same(t, "decisions", n.Scrape("weir_decisions_total", "weir_decision_duration_seconds_count", "weir_calls_total"),
 		`weir_calls_total{path="backup"} 0
 weir_calls_total{path="forwarded"} 0
 weir_calls_total{path="local"} 19
@@ -222,42 +207,42 @@ weir_decisions_total{bucket="things::thing_id",outcome="allowed"} 1
 weir_decisions_total{bucket="things::thing_id",outcome="refused"} 1
 `)
 	// Account 1 has three buckets, accounts 2 to 5 two each, and the address one.
-	same(t, "live", n.scrape("weir_live_buckets"), "weir_live_buckets 12\n")
+	same(t, "live", n.Scrape("weir_live_buckets"), "weir_live_buckets 12\n")
 }
 
 func TestMetricsCountAnswers(t *testing.T) {
-	n := start(t, setup{rules: counted})
+	n := start(t, setup{Rules: counted})
 	for _, ask := range []struct {
 		method, url, body string
 		status            int
 	}{
-		{"POST", n.api + "/v1/decide", `{"route":"GET /plain","caller":{"account":"1"}}`, 200},
-		{"POST", n.api + "/v1/decide", `{"route":"GET /plain"}`, 200}, // a decision, although it is a 403
-		{"POST", n.api + "/v1/decide", `{"rout":1}`, 400},
-		{"POST", n.api + "/v1/decide", "[" + strings.Repeat("1,", 1000) + "1]", 413},
-		{"GET", n.api + "/v1/decide", "", 405},
-		{"GET", n.api + "/metrics", "", 404},
-		{"GET", n.api + "/nope", "", 404},
-		{"GET", n.admin + "/nope", "", 404},
-		{"PUT", n.admin + "/healthz", "", 405},
-		{"GET", n.api + "/healthz", "", 200},
-		{"HEAD", n.api + "/healthz", "", 200},
-		{"GET", n.admin + "/healthz", "", 200},
-		{"GET", n.admin + "/readyz", "", 200},
-		{"GET", n.admin + "/v1/cluster", "", 200},
-		{"GET", n.admin + "/debug/pprof/", "", 200},
-		{"GET", n.admin + "/debug/pprof/heap?seconds=x", "", 400},
-		{"GET", n.admin + "/metrics", "", 200},
+		{"POST", n.API + "/v1/decide", `{"route":"GET /plain","caller":{"account":"1"}}`, 200},
+		{"POST", n.API + "/v1/decide", `{"route":"GET /plain"}`, 200}, // a decision, although it is a 403
+		{"POST", n.API + "/v1/decide", `{"rout":1}`, 400},
+		{"POST", n.API + "/v1/decide", "[" + strings.Repeat("1,", 1000) + "1]", 413},
+		{"GET", n.API + "/v1/decide", "", 405},
+		{"GET", n.API + "/metrics", "", 404},
+		{"GET", n.API + "/nope", "", 404},
+		{"GET", n.Admin + "/nope", "", 404},
+		{"PUT", n.Admin + "/healthz", "", 405},
+		{"GET", n.API + "/healthz", "", 200},
+		{"HEAD", n.API + "/healthz", "", 200},
+		{"GET", n.Admin + "/healthz", "", 200},
+		{"GET", n.Admin + "/readyz", "", 200},
+		{"GET", n.Admin + "/v1/cluster", "", 200},
+		{"GET", n.Admin + "/debug/pprof/", "", 200},
+		{"GET", n.Admin + "/debug/pprof/heap?seconds=x", "", 400},
+		{"GET", n.Admin + "/metrics", "", 200},
 	} {
-		same(t, ask.method+" "+ask.url, n.send(ask.method, ask.url, ask.body).Status, ask.status)
+		same(t, ask.method+" "+ask.url, n.Send(ask.method, ask.url, ask.body).Status, ask.status)
 	}
-	c := n.dial(n.api)
+	c := n.Dial(n.API)
 	c.Send("\x00 / HTTP/1.1\r\n\r\n")
 	same(t, "unreadable", c.Receive().Status, 400)
-	n.front.Drain()
-	same(t, "draining", n.send("GET", n.api+"/readyz", "").Status, 503)
+	n.Front.Drain()
+	same(t, "draining", n.Send("GET", n.API+"/readyz", "").Status, 503)
 
-	same(t, "answers", n.scrape("weir_http_requests_total"), `weir_http_requests_total{code="200",endpoint="/debug/pprof/"} 1
+	same(t, "answers", n.Scrape("weir_http_requests_total"), `weir_http_requests_total{code="200",endpoint="/debug/pprof/"} 1
 weir_http_requests_total{code="200",endpoint="/healthz"} 3
 weir_http_requests_total{code="200",endpoint="/metrics"} 1
 weir_http_requests_total{code="200",endpoint="/readyz"} 1
@@ -276,12 +261,12 @@ weir_http_requests_total{code="503",endpoint="/readyz"} 1
 func TestMetricsOfMembers(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		s := backedUp(oneBucket)
-		s.members = []ring.Member{
+		s.Members = []ring.Member{
 			member("n1", ring.Active), member("n2", ring.Active), member("n3", ring.Joining),
 			member("n4", ring.Leaving), member("n5", ring.Failed), member("n6", ring.Failed),
 		}
-		n := w.start(s)
-		same(t, "members", n.scrape("weir_members"), `weir_members{state="active"} 2
+		n := w.Start(s)
+		same(t, "members", n.Scrape("weir_members"), `weir_members{state="active"} 2
 weir_members{state="failed"} 2
 weir_members{state="joining"} 1
 weir_members{state="leaving"} 1
@@ -289,7 +274,7 @@ weir_members{state="leaving"} 1
 		// Each of the two active members backs up the other.
 		var backup, owner int
 		const form = "weir_partitions{role=\"backup\"} %d\nweir_partitions{role=\"owner\"} %d\nweir_partitions{role=\"unreplicated\"} 0\n"
-		if _, err := fmt.Sscanf(n.scrape("weir_partitions"), form, &backup, &owner); err != nil {
+		if _, err := fmt.Sscanf(n.Scrape("weir_partitions"), form, &backup, &owner); err != nil {
 			t.Fatal(err)
 		}
 		same(t, "partitions of two", owner+backup, 1021)
@@ -298,29 +283,29 @@ weir_members{state="leaving"} 1
 		}
 		// n1 calls n2, n3 and n4 for their clocks at the start, and again for /v1/cluster. None
 		// of them exists.
-		same(t, "rpc errors before", n.scrape(`weir_rpc_errors_total{kind="unavailable"}`), "weir_rpc_errors_total{kind=\"unavailable\"} 3\n")
-		n.send("GET", n.admin+"/v1/cluster", "")
-		same(t, "rpc errors", n.scrape(`weir_rpc_errors_total{kind="unavailable"}`), "weir_rpc_errors_total{kind=\"unavailable\"} 6\n")
+		same(t, "rpc errors before", n.Scrape(`weir_rpc_errors_total{kind="unavailable"}`), "weir_rpc_errors_total{kind=\"unavailable\"} 3\n")
+		n.Send("GET", n.Admin+"/v1/cluster", "")
+		same(t, "rpc errors", n.Scrape(`weir_rpc_errors_total{kind="unavailable"}`), "weir_rpc_errors_total{kind=\"unavailable\"} 6\n")
 		time.Sleep(time.Second)
-		same(t, "circuits", n.scrape("weir_circuit_open"), "weir_circuit_open 3\n")
+		same(t, "circuits", n.Scrape("weir_circuit_open"), "weir_circuit_open 3\n")
 	})
 }
 
 func TestMetricsWithoutGlobalBucket(t *testing.T) {
-	n := start(t, setup{rules: oneBucket})
-	n.decide(question)
-	same(t, "decisions", n.scrape("weir_decisions_total"), `weir_decisions_total{bucket="plain",outcome="allowed"} 1
+	n := start(t, setup{Rules: oneBucket})
+	n.Decide(question)
+	same(t, "decisions", n.Scrape("weir_decisions_total"), `weir_decisions_total{bucket="plain",outcome="allowed"} 1
 weir_decisions_total{bucket="plain",outcome="refused"} 0
 `)
 }
 
 func TestMetricsContainNothingFromCallers(t *testing.T) {
-	n := start(t, setup{rules: counted + "allowances: {login: {r: {kind: bucket, key: [email, ticket, phone], limit: 1, window: 1s}}}\n"})
+	n := start(t, setup{Rules: counted + "allowances: {login: {r: {kind: bucket, key: [email, ticket, phone], limit: 1, window: 1s}}}\n"})
 	const marker = "mArKeR"
 	for _, subject := range []string{marker, marker + " ", "\\u0000" + marker} { // the second is refused
-		n.send("POST", n.api+"/v1/allowances/login", `{"subject":{"email":"`+subject+`","ticket":"`+marker+`","phone":"`+marker+`"}}`)
-		n.send("POST", n.api+"/v1/allowances/login", `{"action":"`+subject+`","subject":{"`+subject+`":1}}`)
-		n.send("POST", n.api+"/v1/allowances/"+marker, `{}`)
+		n.Send("POST", n.API+"/v1/allowances/login", `{"subject":{"email":"`+subject+`","ticket":"`+marker+`","phone":"`+marker+`"}}`)
+		n.Send("POST", n.API+"/v1/allowances/login", `{"action":"`+subject+`","subject":{"`+subject+`":1}}`)
+		n.Send("POST", n.API+"/v1/allowances/"+marker, `{}`)
 	}
 	for _, body := range []string{
 		`{"route":"GET /` + marker + `","caller":{"account":"1"}}`,
@@ -331,34 +316,34 @@ func TestMetricsContainNothingFromCallers(t *testing.T) {
 		`{"route":"POST /mail","email":"` + marker + `@example.org","locale":"` + marker + `","accept_language":"` + marker + `","caller":{"account":"1"}}`,
 		`{"route":"GET /plain","when":["` + marker + `"],"caller":{"account":"1"}}`,
 	} {
-		n.send("POST", n.api+"/v1/decide?"+marker, body)
+		n.Send("POST", n.API+"/v1/decide?"+marker, body)
 	}
-	for _, address := range []string{n.api, n.admin} {
-		n.send("GET", address+"/"+marker, "")
-		n.send(strings.ToUpper(marker), address+"/healthz", "")
-		n.send(strings.ToUpper(marker), address+"/"+marker, "")
-		c := n.dial(address)
+	for _, address := range []string{n.API, n.Admin} {
+		n.Send("GET", address+"/"+marker, "")
+		n.Send(strings.ToUpper(marker), address+"/healthz", "")
+		n.Send(strings.ToUpper(marker), address+"/"+marker, "")
+		c := n.Dial(address)
 		c.Send("GET /" + marker + " HTTP/1.1\r\nHost: " + marker + "\r\n" + marker + ": " + marker + "\r\n\r\n")
 		same(t, "raw", c.Receive().Status, http.StatusNotFound)
-		c = n.dial(address)
+		c = n.Dial(address)
 		c.Send(marker + "\r\n\r\n")
 		same(t, "unreadable", c.Receive().Status, http.StatusBadRequest)
 	}
-	if body := n.send("GET", n.admin+"/metrics", "").Body; strings.Contains(strings.ToLower(body), strings.ToLower(marker)) {
+	if body := n.Send("GET", n.Admin+"/metrics", "").Body; strings.Contains(strings.ToLower(body), strings.ToLower(marker)) {
 		t.Errorf("a label contains input of a caller:\n%s", body)
 	}
-	if log := n.log.String(); strings.Contains(strings.ToLower(log), strings.ToLower(marker)) {
+	if log := n.Log.String(); strings.Contains(strings.ToLower(log), strings.ToLower(marker)) {
 		t.Errorf("the log contains input of a caller:\n%s", log)
 	}
 }
 
 func TestMetricCountsRefusedConnections(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
-		n := w.serving(setup{rules: counted, connections: 1})
-		n.dial(n.api)
+		n := w.Serving(setup{Rules: counted, Connections: 1})
+		n.Dial(n.API)
 		for range 2 {
-			same(t, "status", n.dial(n.api).Receive().Status, 503)
+			same(t, "status", n.Dial(n.API).Receive().Status, 503)
 		}
-		same(t, "the metric", n.scrape("weir_connections_refused_total"), "weir_connections_refused_total 2\n")
+		same(t, "the metric", n.Scrape("weir_connections_refused_total"), "weir_connections_refused_total 2\n")
 	})
 }

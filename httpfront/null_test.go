@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"weir/tests/kit/fabric"
+	"weir/tests/kit/fronttest"
 )
 
 const nullRules = `version: 1
@@ -58,28 +59,28 @@ func withActions(actions []string, sets ...string) (bodies []string) {
 func TestNullInAnyOptionalFieldCountsAsLeftOut(t *testing.T) {
 	text, err := exactAPI()
 	same(t, "error", err, nil)
-	api := description(parse[map[string]any](t, string(text)))
+	api := description(fronttest.Parse[map[string]any](t, string(text)))
 	virtually(t, func(t *testing.T, w *world) {
-		plain := w.start(setup{rules: nullRules})
-		twins := &world{t: t, net: fabric.New(), clock: w.clock}
-		nulled := twins.start(setup{rules: nullRules})
+		plain := w.Start(setup{Rules: nullRules})
+		twins := &world{T: t, Net: fabric.New(), Clock: w.Clock}
+		nulled := twins.Start(setup{Rules: nullRules})
 		for _, path := range slices.Sorted(maps.Keys(api.at("paths"))) {
 			schema := api.at("paths", path, "post", "requestBody", "content", "application/json", "schema")
 			if schema != nil && nullBodies[path] == nil {
 				t.Errorf("nullBodies lacks %s", path)
 			}
 			for _, text := range nullBodies[path] {
-				body := parse[any](t, text)
+				body := fronttest.Parse[any](t, text)
 				for _, n := range []*node{plain, nulled} {
-					if _, answer := n.postValue(path, body); !strings.HasPrefix(answer, "200 ") {
+					if _, answer := postValue(n, path, body); !strings.HasPrefix(answer, "200 ") {
 						t.Errorf("%s %s: %s", path, text, answer)
 					}
 				}
 				api.eachOptional(schema, body, func(object map[string]any, field string) {
 					delete(object, field)
-					_, want := plain.postValue(path, body)
+					_, want := postValue(plain, path, body)
 					object[field] = nil
-					sent, got := nulled.postValue(path, body)
+					sent, got := postValue(nulled, path, body)
 					same(t, path+" "+sent, got, want)
 				})
 			}
@@ -88,14 +89,14 @@ func TestNullInAnyOptionalFieldCountsAsLeftOut(t *testing.T) {
 }
 
 // postValue returns the text of a request, and the status and body of its answer.
-func (n *node) postValue(path string, body any) (sent, answer string) {
+func postValue(n *node, path string, body any) (sent, answer string) {
 	text, err := json.Marshal(body)
-	same(n.t, "error", err, nil)
-	address := n.admin
+	same(n.T, "error", err, nil)
+	address := n.Admin
 	if slices.Contains(served, "POST "+path+" api decide") {
-		address = n.api
+		address = n.API
 	}
-	r := n.sendAs("POST", address+strings.Replace(path, "{operation}", "greet", 1), string(text), "Content-Type", "application/json")
+	r := n.SendAs("POST", address+strings.Replace(path, "{operation}", "greet", 1), string(text), "Content-Type", "application/json")
 	return string(text), fmt.Sprint(r.Status, " ", r.Body)
 }
 

@@ -12,12 +12,12 @@ import (
 
 func TestEveryStatusNamesTheNodeThatCannotBeReached(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
-		two := setup{rules: oneBucket, members: []ring.Member{member("n1", ring.Active), member("n2", ring.Active)}}
-		n1 := w.start(two)
-		two.name = "n2"
-		n2 := w.start(two)
-		w.settle(n1)
-		w.net.Block(fabric.Anyone, two.members[1].RPC)
+		two := setup{Rules: oneBucket, Members: []ring.Member{member("n1", ring.Active), member("n2", ring.Active)}}
+		n1 := w.Start(two)
+		two.Name = "n2"
+		n2 := w.Start(two)
+		w.Settle(n1)
+		w.Net.Block(fabric.Anyone, two.Members[1].RPC)
 		time.Sleep(7 * time.Second)
 		want := func(callers string) string {
 			text := "calls out, but " + callers + " cannot reach it, so limits may be too high. Open n2:7946 and n2:7947 to all nodes. " +
@@ -25,7 +25,7 @@ func TestEveryStatusNamesTheNodeThatCannotBeReached(t *testing.T) {
 			return fmt.Sprint([]faultRow{{Member: "n2", Kind: "slow", Text: text}})
 		}
 		isOfSetup := func(f faultRow) bool { return f.Kind == "other_policy" }
-		same(t, "at n1", fmt.Sprint(slices.DeleteFunc(n1.describe().Faults, isOfSetup)), want("n1"))
-		same(t, "at n2", fmt.Sprint(slices.DeleteFunc(n2.describe().Faults, isOfSetup)), want("the other nodes"))
+		same(t, "at n1", fmt.Sprint(slices.DeleteFunc(describe(n1).Faults, isOfSetup)), want("n1"))
+		same(t, "at n2", fmt.Sprint(slices.DeleteFunc(describe(n2).Faults, isOfSetup)), want("the other nodes"))
 	})
 }

@@ -33,7 +33,7 @@ func TestDescriptionOfEndpoints(t *testing.T) {
 	}
 	roles := map[server.Role]string{server.RoleNone: "", server.RoleDecide: "decide", server.RoleMetrics: "metrics", server.RoleAdmin: "admin", server.RoleOverrides: "overrides"}
 	var served, described []string
-	for _, e := range newFront(t, setup{rules: oneBucket, forwardAuth: true}).front.endpoints() {
+	for _, e := range newFront(t, setup{Rules: oneBucket, ForwardAuth: true}).Front.(*Front).endpoints() {
 		served = append(served, fmt.Sprintf("%s %s, role %q, ports %s", e.Method, e.Path, roles[e.Role], ports[e.Listener]))
 	}
 	for _, o := range d.Operations {
@@ -90,9 +90,9 @@ func TestDescribedStatuses(t *testing.T) {
 }
 
 // each calls the function for every endpoint on each of its listeners.
-func (n *node) each(do func(e *server.Endpoint, address string)) {
-	for _, e := range n.front.endpoints() {
-		for on, address := range map[server.Listener]string{server.OnAPI: n.api, server.OnAdmin: n.admin} {
+func each(n *node, do func(e *server.Endpoint, address string)) {
+	for _, e := range n.Front.(*Front).endpoints() {
+		for on, address := range map[server.Listener]string{server.OnAPI: n.API, server.OnAdmin: n.Admin} {
 			if e.Listener&on != 0 {
 				do(&e, address)
 			}
@@ -102,18 +102,18 @@ func (n *node) each(do func(e *server.Endpoint, address string)) {
 
 // ask sends right and wrong requests to each endpoint.
 func (s *sightings) ask() {
-	n := start(s.t, setup{rules: strings.Replace(oneBucket, "buckets: {", "buckets: {m: {limit: 1, period: day, report: true}, ", 1) + "allowances: {\"greet\": {r: {kind: bucket, key: account, limit: 99, window: 9s}}}\n", tokens: someTokens, forwardAuth: true})
-	n.front.admin.ReloadPolicy = func() ([]file.Problem, error) { return nil, nil }
+	n := start(s.t, setup{Rules: strings.Replace(oneBucket, "buckets: {", "buckets: {m: {limit: 1, period: day, report: true}, ", 1) + "allowances: {\"greet\": {r: {kind: bucket, key: account, limit: 99, window: 9s}}}\n", Tokens: someTokens, ForwardAuth: true})
+	n.ReloadPolicy = func() ([]file.Problem, error) { return nil, nil }
 	send := func(e *server.Endpoint, address, body string, headers ...string) {
 		s.t.Helper()
 		ask, right := askOf(e.Method, e.Path)
 		if body == "" {
 			body = right
 		}
-		s.add(e.Method, e.Path, n.sendAs(e.Method, address+ask, body, headers...))
+		s.add(e.Method, e.Path, n.SendAs(e.Method, address+ask, body, headers...))
 	}
 	const asAdmin = "Bearer " + adminToken
-	n.each(func(e *server.Endpoint, address string) {
+	each(n, func(e *server.Endpoint, address string) {
 		if e.Path != "/debug/pprof/profile" {
 			send(e, address, "", askAs("Authorization", asAdmin)...)
 		}
@@ -127,30 +127,30 @@ func (s *sightings) ask() {
 	if err := trace.Start(io.Discard); err == nil {
 		defer trace.Stop()
 	}
-	n.each(func(e *server.Endpoint, address string) {
+	each(n, func(e *server.Endpoint, address string) {
 		send(e, address, "", askAs()...)
 		send(e, address, "", askAs("Authorization", "Bearer "+decideToken)...)
 		send(e, address, "", askAs("Authorization", "Bearer "+metricsToken)...)
 		send(e, address, "", "Content-Type", "text/plain", "Authorization", asAdmin)
 		send(e, address, "{", askAs("Authorization", asAdmin)...)
 	})
-	n.each(func(e *server.Endpoint, address string) {
+	each(n, func(e *server.Endpoint, address string) {
 		switch e.Path {
 		case "/v1/allowances/{operation}":
-			s.add(e.Method, e.Path, n.sendAs(e.Method, address+"/v1/allowances/nope", "{}", "Authorization", asAdmin))
+			s.add(e.Method, e.Path, n.SendAs(e.Method, address+"/v1/allowances/nope", "{}", "Authorization", asAdmin))
 		case "/v1/forward-auth":
 			for range 3 { // of which two are allowed
 				send(e, address, "", "Authorization", asAdmin, "X-Forwarded-Method", "GET", "X-Forwarded-Uri", "/plain", "X-Forwarded-For", "192.0.2.1")
 			}
-			n.front.ready.Store(false)
-			s.add(e.Method, e.Path, n.sendAs("GET", address+e.Path+"?unready=502", "", askAs("Authorization", asAdmin)...))
-			n.front.ready.Store(true)
+			n.Front.(*Front).ready.Store(false)
+			s.add(e.Method, e.Path, n.SendAs("GET", address+e.Path+"?unready=502", "", askAs("Authorization", asAdmin)...))
+			n.Front.(*Front).ready.Store(true)
 		case "/v1/forward-auth/{path}":
 			for range 3 {
-				s.add(e.Method, e.Path, n.sendAs("GET", address+"/v1/forward-auth/plain", "", "Authorization", asAdmin, "X-Forwarded-For", "192.0.2.2"))
+				s.add(e.Method, e.Path, n.SendAs("GET", address+"/v1/forward-auth/plain", "", "Authorization", asAdmin, "X-Forwarded-For", "192.0.2.2"))
 			}
 		case "/v1/restore":
-			checked, refused := n.restores("Authorization", asAdmin)
+			checked, refused := n.Restores("Authorization", asAdmin)
 			s.add(e.Method, e.Path, checked)
 			s.add(e.Method, e.Path, refused)
 		case "/v1/policy":
@@ -158,7 +158,7 @@ func (s *sightings) ask() {
 				send(e, address, "", append(headers, "Authorization", asAdmin)...)
 			}
 		case "/debug/pprof/allocs", "/debug/pprof/block", "/debug/pprof/goroutine", "/debug/pprof/heap", "/debug/pprof/mutex", "/debug/pprof/threadcreate":
-			s.add(e.Method, e.Path, n.sendAs(e.Method, address+e.Path+"?seconds=x", "", "Authorization", asAdmin))
+			s.add(e.Method, e.Path, n.SendAs(e.Method, address+e.Path+"?seconds=x", "", "Authorization", asAdmin))
 		}
 	})
 }
@@ -176,7 +176,7 @@ func (s *sightings) profile(n *node) {
 	leave()
 	r := httptest.NewRequestWithContext(left, "GET", "http://n1"+path, nil)
 	w := httptest.NewRecorder()
-	for _, e := range n.front.endpoints() {
+	for _, e := range n.Front.(*Front).endpoints() {
 		if e.Path == path {
 			e.Raw.ServeHTTP(w, r)
 		}
@@ -186,17 +186,17 @@ func (s *sightings) profile(n *node) {
 
 // garble sends requests that cannot be read or are too long.
 func (s *sightings) garble(t *testing.T, w *world) {
-	n := w.serving(setup{rules: oneBucket, forwardAuth: true})
+	n := w.Serving(setup{Rules: oneBucket, ForwardAuth: true})
 	long := strings.Repeat(" ", server.MaxBodyBytes+1)
-	n.each(func(e *server.Endpoint, address string) {
+	each(n, func(e *server.Endpoint, address string) {
 		headers := []string{"no colon", "X: " + strings.Repeat("y", 2*server.MaxHeaderBytes)}
-		if address == n.api {
+		if address == n.API {
 			headers = append(headers, fmt.Sprintf("Content-Length: %d\r\n\r\n%s", len(long), long[:8<<10]))
 		} else if e.Method == http.MethodPost {
-			s.add(e.Method, e.Path, n.sendAs(e.Method, address+e.Path, long, "Content-Type", "application/json"))
+			s.add(e.Method, e.Path, n.SendAs(e.Method, address+e.Path, long, "Content-Type", "application/json"))
 		}
 		for _, header := range headers {
-			c := n.dial(address)
+			c := n.Dial(address)
 			c.Send(e.Method + " " + e.Path + " HTTP/1.1\r\nHost: x\r\n" + header + "\r\n\r\n")
 			s.add(e.Method, e.Path, c.Receive())
 		}
@@ -205,36 +205,36 @@ func (s *sightings) garble(t *testing.T, w *world) {
 
 // overcrowd sends requests to a node that accepts no more connections.
 func (s *sightings) overcrowd(t *testing.T, w *world) {
-	n := w.serving(setup{rules: oneBucket, forwardAuth: true, connections: 1})
-	n.dial(n.api)
+	n := w.Serving(setup{Rules: oneBucket, ForwardAuth: true, Connections: 1})
+	n.Dial(n.API)
 	for range 1024 { // the limit of the admin listener
-		n.dial(n.admin)
+		n.Dial(n.Admin)
 	}
 	synctest.Wait()
-	n.each(func(e *server.Endpoint, address string) { s.add(e.Method, e.Path, n.dial(address).Receive()) })
+	each(n, func(e *server.Endpoint, address string) { s.add(e.Method, e.Path, n.Dial(address).Receive()) })
 }
 
 // breakHandlers sends requests to a node whose handlers panic.
 func (s *sightings) breakHandlers() {
-	broken := setup{rules: oneBucket, forwardAuth: true}
+	broken := setup{Rules: oneBucket, ForwardAuth: true}
 	n := newFront(s.t, broken)
-	n.replace(broken, func(e *server.Endpoint) { e.Handle = func(*server.Request) server.Answer { panic("a fault") } })
-	n.serve()
-	n.each(func(e *server.Endpoint, address string) {
-		if address == n.api {
-			s.add(e.Method, e.Path, n.send(e.Method, address+e.Path, ""))
+	replace(n, broken, func(e *server.Endpoint) { e.Handle = func(*server.Request) server.Answer { panic("a fault") } })
+	n.Serve()
+	each(n, func(e *server.Endpoint, address string) {
+		if address == n.API {
+			s.add(e.Method, e.Path, n.Send(e.Method, address+e.Path, ""))
 		}
 	})
 }
 
 // stall begins a request to each endpoint of the API, and never finishes it.
 func (s *sightings) stall(t *testing.T, w *world) {
-	n := w.serving(setup{rules: oneBucket, forwardAuth: true})
+	n := w.Serving(setup{Rules: oneBucket, ForwardAuth: true})
 	for _, o := range s.document.Operations {
 		if !slices.Contains(o.Ports, ports[server.OnAPI][0]) {
 			continue
 		}
-		c, began := n.dial(n.api), time.Now()
+		c, began := n.Dial(n.API), time.Now()
 		c.Send(o.Method + " " + o.Path + " HTTP/1.1\r\n")
 		s.add(o.Method, o.Path, c.Receive())
 		if !c.Ended() || time.Since(began) < 10*time.Second || time.Since(began) > 11*time.Second {
@@ -245,8 +245,8 @@ func (s *sightings) stall(t *testing.T, w *world) {
 
 // GET /openapi.json returns the description as JSON.
 func TestDescriptionIsServed(t *testing.T) {
-	n := start(t, setup{rules: oneBucket, notReady: true, tokens: someTokens, forwardAuth: true})
-	r := n.send("GET", n.api+"/openapi.json", "")
+	n := start(t, setup{Rules: oneBucket, NotReady: true, Tokens: someTokens, ForwardAuth: true})
+	r := n.Send("GET", n.API+"/openapi.json", "")
 	same(t, "status", r.Status, 200)
 	same(t, "type", r.Header.Get("Content-Type"), "application/json")
 	same(t, "beginning", r.Body[:18], `{"openapi":"3.1.0"`)
@@ -254,8 +254,8 @@ func TestDescriptionIsServed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	same(t, "operations", len(served.Operations), len(n.front.endpoints()))
-	head := n.send("HEAD", n.api+"/openapi.json", "")
+	same(t, "operations", len(served.Operations), len(n.Front.(*Front).endpoints()))
+	head := n.Send("HEAD", n.API+"/openapi.json", "")
 	same(t, "status of HEAD", head.Status, 200)
 	same(t, "length by HEAD", head.Header.Get("Content-Length"), fmt.Sprint(len(r.Body)))
 }

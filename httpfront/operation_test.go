@@ -22,27 +22,27 @@ func loginRules(onUnreachable string) string {
 		"    failures: {kind: lockout, key: [account, code], optional: true, limit: 1, window: 10s, shape: 400_root, code: NO}\n"
 }
 
-func (n *node) operation(operation, body string) string {
-	n.t.Helper()
-	r := n.send("POST", n.api+"/v1/allowances/"+operation, body)
+func operationAt(n *node, operation, body string) string {
+	n.T.Helper()
+	r := n.Send("POST", n.API+"/v1/allowances/"+operation, body)
 	if r.Status != http.StatusOK {
-		n.t.Fatalf("%s: HTTP %d: %s", body, r.Status, r.Body)
+		n.T.Fatalf("%s: HTTP %d: %s", body, r.Status, r.Body)
 	}
 	return r.Body
 }
 
-// part returns a value for which the member owns the rule's bucket.
-func (n *node) part(owner, rule string) string {
-	n.t.Helper()
-	o, _ := n.limiter.Policy().Operation("login")
-	return n.find(func(name string) bool {
-		plan, err := n.limiter.Policy().PlanOperation(n.keys, o, &policy.OperationRequest{Subject: policy.Subject{Email: name, Account: name}})
+// partAt returns a value for which the member owns the rule's bucket.
+func partAt(n *node, owner, rule string) string {
+	n.T.Helper()
+	o, _ := n.Limiter.Policy().Operation("login")
+	return n.Find(func(name string) bool {
+		plan, err := n.Limiter.Policy().PlanOperation(n.Keys, o, &policy.OperationRequest{Subject: policy.Subject{Email: name, Account: name}})
 		if err != nil {
-			n.t.Fatal(err)
+			n.T.Fatal(err)
 		}
 		for _, c := range plan.Checks {
-			if at, ok := n.cluster.View().Owner(c.Check.Partition); ok && c.Rule.Name == rule {
-				return n.cluster.View().Members()[at].Name == owner
+			if at, ok := n.Cluster.View().Owner(c.Check.Partition); ok && c.Rule.Name == rule {
+				return n.Cluster.View().Members()[at].Name == owner
 			}
 		}
 		return false
@@ -72,24 +72,24 @@ func TestOperationWithOneOwnerLost(t *testing.T) {
 			"mail=2 account=0", "mail=1 account=1"},
 	} {
 		virtually(t, func(t *testing.T, w *world) {
-			n := w.widowed(loginRules(c.policy))
-			nearMail, farMail := n.part("n1", "mail"), n.part("n2", "mail")
-			nearAccount, farAccount := n.part("n1", "account"), n.part("n2", "account")
+			n := w.Widowed(loginRules(c.policy))
+			nearMail, farMail := partAt(n, "n1", "mail"), partAt(n, "n2", "mail")
+			nearAccount, farAccount := partAt(n, "n1", "account"), partAt(n, "n2", "account")
 			near := func(want string) {
 				t.Helper()
 				var a struct{ Buckets []struct{ Remaining int } }
-				if err := json.Unmarshal([]byte(n.operation("login", loginOf("peek", nearMail, nearAccount))), &a); err != nil {
+				if err := json.Unmarshal([]byte(operationAt(n, "login", loginOf("peek", nearMail, nearAccount))), &a); err != nil {
 					t.Fatal(err)
 				}
 				same(t, c.policy+": near", fmt.Sprintf("mail=%d account=%d", a.Buckets[0].Remaining, a.Buckets[1].Remaining), want)
-				n.operation("login", loginOf("reset", nearMail, nearAccount))
+				operationAt(n, "login", loginOf("reset", nearMail, nearAccount))
 			}
-			same(t, c.policy+": the address is far", n.operation("login", loginOf("take", farMail, nearAccount)), c.mailFar)
+			same(t, c.policy+": the address is far", operationAt(n, "login", loginOf("take", farMail, nearAccount)), c.mailFar)
 			near(c.nearAfterMailFar)
-			same(t, c.policy+": the account is far", n.operation("login", loginOf("take", nearMail, farAccount)), c.accountFar)
+			same(t, c.policy+": the account is far", operationAt(n, "login", loginOf("take", nearMail, farAccount)), c.accountFar)
 			near(c.nearAfterAccountFar)
 			// Other actions are not refused, but degraded: their effect may be lost.
-			if answer := n.operation("login", loginOf("succeed", "", farAccount)); !strings.HasPrefix(answer, `{"allowed":true,"headers":{},"effects":[],"degraded":true,`) {
+			if answer := operationAt(n, "login", loginOf("succeed", "", farAccount)); !strings.HasPrefix(answer, `{"allowed":true,"headers":{},"effects":[],"degraded":true,`) {
 				t.Errorf("%s: succeed: %s", c.policy, answer)
 			}
 		})
@@ -103,19 +103,19 @@ func TestOperationStartsCooldown(t *testing.T) {
 		"  login:\n    account: {kind: \"cooldown_start:wait\", key: account, window: 1m}\n    mail: {kind: bucket, key: email, limit: 1, window: 10s}\n" +
 		"  again:\n    account: {kind: \"cooldown:wait\", key: account, window: 1m}\n"
 	virtually(t, func(t *testing.T, w *world) {
-		n := w.widowed(rules)
-		mail, near, far := n.part("n1", "mail"), n.part("n1", "account"), n.part("n2", "account")
+		n := w.Widowed(rules)
+		mail, near, far := partAt(n, "n1", "mail"), partAt(n, "n1", "account"), partAt(n, "n2", "account")
 		fresh := strings.Replace(accountTaken, `"remaining":0,"retry_after":0,"reset_after":60`, `"remaining":1,"retry_after":0,"reset_after":0`, 1)
 		spent := `{"bucket":"login/mail","allowed":false,"limit":1,"remaining":0,"retry_after":10,"reset_after":10}`
-		same(t, "the account is far", n.operation("login", loginOf("take", mail, far)),
+		same(t, "the account is far", operationAt(n, "login", loginOf("take", mail, far)),
 			denied)
-		same(t, "accepted", n.operation("login", loginOf("take", mail, near)),
+		same(t, "accepted", operationAt(n, "login", loginOf("take", mail, near)),
 			fine+accountTaken+`,{"bucket":"login/mail","allowed":true,"limit":1,"remaining":0,"retry_after":0,"reset_after":10}]}`)
-		n.operation("login", loginOf("reset", "x", near))
-		if answer := n.operation("login", loginOf("take", mail, near)); !strings.HasSuffix(answer, `"buckets":[`+fresh+`,`+spent+`]}`) {
+		operationAt(n, "login", loginOf("reset", "x", near))
+		if answer := operationAt(n, "login", loginOf("take", mail, near)); !strings.HasSuffix(answer, `"buckets":[`+fresh+`,`+spent+`]}`) {
 			t.Errorf("refused: got %s", answer)
 		}
-		same(t, "not started", n.operation("again", loginOf("take", "", near)), fine+strings.Replace(accountTaken, "login", "again", 1)+"]}")
+		same(t, "not started", operationAt(n, "again", loginOf("take", "", near)), fine+strings.Replace(accountTaken, "login", "again", 1)+"]}")
 	})
 }
 
@@ -123,15 +123,15 @@ func TestOperationStartsCooldown(t *testing.T) {
 // backup decides the rest.
 func TestOwnerDiesDuringOperation(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
-		n1, _ := w.pair(loginRules("local"))
-		mail, account := n1.part("n1", "mail"), n1.part("n2", "account")
+		n1, _ := w.Pair(loginRules("local"))
+		mail, account := partAt(n1, "n1", "mail"), partAt(n1, "n2", "account")
 		go func() {
 			time.Sleep(2*hop + hop/2) // the peek with its answer, and half the way of the take
-			w.net.Crash("n2")
+			w.Net.Crash("n2")
 		}()
-		same(t, "take", n1.operation("login", loginOf("take", mail, account)), doubtful+mailTaken+","+accountTaken+"]}")
+		same(t, "take", operationAt(n1, "login", loginOf("take", mail, account)), doubtful+mailTaken+","+accountTaken+"]}")
 		taken := strings.NewReplacer(`"allowed":true,"limit":1,"remaining":0,"retry_after":0`, `"allowed":false,"limit":1,"remaining":0,"retry_after":60`)
-		answer := n1.operation("login", loginOf("peek", mail, account))
+		answer := operationAt(n1, "login", loginOf("peek", mail, account))
 		if want := `"buckets":[` + mailTaken + "," + taken.Replace(accountTaken) + "]}"; !strings.HasSuffix(answer, want) {
 			t.Errorf("after it:\n got %s\nwant %s", answer, want)
 		}
@@ -142,12 +142,12 @@ func TestOwnerDiesDuringOperation(t *testing.T) {
 // are taken only if none refuses.
 func TestOperationInOneHop(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
-		n, _ := w.withoutBackup(loginRules("local"))
-		account := n.part("n2", "account")
+		n, _ := w.WithoutBackup(loginRules("local"))
+		account := partAt(n, "n2", "account")
 		of := func(channel, more string) string {
 			return `{"subject":{"account":"` + account + `","channel":"` + channel + `"` + more + `}}`
 		}
-		before := n.cluster.Stats().Forwarded.Load()
+		before := n.Cluster.Stats().Forwarded.Load()
 		for _, c := range []struct{ body, want string }{
 			{of("1", ""), fine + `{"bucket":"twice/first","allowed":true,"limit":2,"remaining":1,"retry_after":0,"reset_after":5},` +
 				`{"bucket":"twice/second","allowed":true,"limit":1,"remaining":0,"retry_after":0,"reset_after":10}]}`},
@@ -159,24 +159,24 @@ func TestOperationInOneHop(t *testing.T) {
 				`{"bucket":"twice/second","allowed":true,"limit":1,"remaining":0,"retry_after":0,"reset_after":10},` +
 				`{"bucket":"twice/failures","allowed":true,"limit":1,"remaining":1,"retry_after":0,"reset_after":0}]}`},
 		} {
-			same(t, c.body, n.operation("twice", c.body), c.want)
+			same(t, c.body, operationAt(n, "twice", c.body), c.want)
 		}
-		same(t, "hops", n.cluster.Stats().Forwarded.Load()-before, 3)
+		same(t, "hops", n.Cluster.Stats().Forwarded.Load()-before, 3)
 	})
 }
 
 // Each take counts for every rule that was evaluated. Other actions do not count.
 func TestMetricsCountOperations(t *testing.T) {
-	n := start(t, setup{rules: loginRules("local")})
-	n.operation("login", loginOf("take", "a", "1"))
-	n.operation("login", loginOf("take", "a", "1")) // refused by the account
-	n.operation("login", loginOf("peek", "a", "1"))
-	n.operation("login", loginOf("succeed", "a", "1"))
-	n.operation("login", loginOf("take", "a", "1"))
-	n.operation("login", loginOf("take", "a", "2")) // refused by the address
-	n.send("POST", n.api+"/v1/allowances/login", `{}`)
-	n.send("POST", n.api+"/v1/allowances/nothing", `x`) // a 404 whatever the body
-	same(t, "decisions", n.scrape("weir_decisions_total", "weir_http_requests_total"),
+	n := start(t, setup{Rules: loginRules("local")})
+	operationAt(n, "login", loginOf("take", "a", "1"))
+	operationAt(n, "login", loginOf("take", "a", "1")) // refused by the account
+	operationAt(n, "login", loginOf("peek", "a", "1"))
+	operationAt(n, "login", loginOf("succeed", "a", "1"))
+	operationAt(n, "login", loginOf("take", "a", "1"))
+	operationAt(n, "login", loginOf("take", "a", "2")) // refused by the address
+	n.Send("POST", n.API+"/v1/allowances/login", `{}`)
+	n.Send("POST", n.API+"/v1/allowances/nothing", `x`) // a 404 whatever the body
+	same(t, "decisions", n.Scrape("weir_decisions_total", "weir_http_requests_total"),
 		`weir_decisions_total{bucket="login/account",outcome="allowed"} 2
 weir_decisions_total{bucket="login/account",outcome="refused"} 1
 weir_decisions_total{bucket="login/mail",outcome="allowed"} 3
@@ -195,15 +195,15 @@ weir_http_requests_total{code="404",endpoint="/v1/allowances/{operation}"} 1
 
 // A node that is not ready does not even read the body.
 func TestOperationBeforeReady(t *testing.T) {
-	n := start(t, setup{rules: loginRules("local"), notReady: true})
-	r := n.send("POST", n.api+"/v1/allowances/nothing", `x`)
+	n := start(t, setup{Rules: loginRules("local"), NotReady: true})
+	r := n.Send("POST", n.API+"/v1/allowances/nothing", `x`)
 	same(t, "status", r.Status, http.StatusServiceUnavailable)
 	same(t, "again", r.Header.Get("Retry-After"), "1")
 }
 
 // For codes that only the policy knows, the message fits the shape of the refusal.
 func TestRefusalsOfOwnCodes(t *testing.T) {
-	n := start(t, setup{rules: `
+	n := start(t, setup{Rules: `
 version: 1
 allowances:
   a: {r: {kind: bucket, key: account, limit: 1, window: 90s, code: MINE}}
@@ -226,12 +226,12 @@ allowances:
 		"g": `{"code":"MINE","message":"` + english + `","resend_available_in":2,"retry_after":2}`,
 		"h": `{"code":"MINE","message":"` + english + `","retry_after":1.5}`,
 	} {
-		n.operation(operation, `{"subject":{"account":"1"}}`)
+		operationAt(n, operation, `{"subject":{"account":"1"}}`)
 		var a struct {
 			Body    json.RawMessage
 			Effects []string
 		}
-		if err := json.Unmarshal([]byte(n.operation(operation, `{"subject":{"account":"1"}}`)), &a); err != nil {
+		if err := json.Unmarshal([]byte(operationAt(n, operation, `{"subject":{"account":"1"}}`)), &a); err != nil {
 			t.Fatal(err)
 		}
 		same(t, operation, string(a.Body), want)
@@ -254,11 +254,11 @@ func FuzzOperation(f *testing.F) {
 	}
 	f.Add("send_message", []byte(`{"action":"reset","subject":{"channel":"1","interval":0}}`))
 	f.Add("send_message", []byte(`{"subject":{"channel":"1","account":"2","interval":9223372036854775807}}`))
-	n := newFront(f, setup{rules: string(p.Source())})
-	n.open()
+	n := newFront(f, setup{Rules: string(p.Source())})
+	n.Open()
 	f.Fuzz(func(t *testing.T, operation string, body []byte) {
-		n.clock.Advance(2 * time.Second)
-		a := n.front.operate(&server.Request{Context: context.Background(), ContentType: "application/json", Body: body, Param: operation})
+		n.Clock.Advance(2 * time.Second)
+		a := n.Front.(*Front).operate(&server.Request{Context: context.Background(), ContentType: "application/json", Body: body, Param: operation})
 		if !json.Valid(a.Body) {
 			t.Fatalf("HTTP %d is no JSON: %.500q", a.Status, a.Body)
 		}

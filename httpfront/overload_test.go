@@ -17,8 +17,6 @@ import (
 	"weir/tests/kit/apitest"
 )
 
-func (c *countedConn) Closed() bool { return socket.Closed(c.Conn) }
-
 const queuedRules = `version: 1
 buckets: {plain: {limit: 9, period: day}}
 routes: {GET /plain: [plain]}
@@ -26,19 +24,19 @@ allowances: {greet: {account: {kind: bucket, limit: 9, window: 1h, key: account}
 `
 
 // occupied starts a node whose calls wait until the test finishes the ticket.
-func (w *world) occupied() (*node, *admission.Ticket) {
+func occupied(w *world) (*node, *admission.Ticket) {
 	q := admission.NewSized(1, func() bool { return false })
 	running := q.Join(admission.Call{})
-	return w.together(setup{rules: queuedRules, forwardAuth: true, queue: q}, "n1")[0], &running
+	return w.Together(setup{Rules: queuedRules, ForwardAuth: true, Queue: q}, "n1")[0], &running
 }
 
 // begin sends a call on a new connection.
-func (w *world) begin(host, path, body string) *apitest.Conn {
-	conn, err := w.net.Dialer(host)(w.t.Context(), "n1:8080")
+func begin(w *world, host, path, body string) *apitest.Conn {
+	conn, err := w.Net.Dialer(host)(w.T.Context(), "n1:8080")
 	if err != nil {
-		w.t.Fatal(err)
+		w.T.Fatal(err)
 	}
-	c := apitest.NewConn(w.t, conn)
+	c := apitest.NewConn(w.T, conn)
 	const proxy = "X-Forwarded-Method: GET\r\nX-Forwarded-Uri: /plain\r\nX-Forwarded-For: 192.0.2.1\r\n"
 	c.Send(fmt.Sprintf("POST %s HTTP/1.1\r\nHost: n1\r\n%sContent-Length: %d\r\n\r\n%s", path, proxy, len(body), body))
 	synctest.Wait()
@@ -69,42 +67,42 @@ func TestDropsOnlyStaleTakesWhoseCallersHaveLeft(t *testing.T) {
 		{"/v1/forward-auth", "", "/v1/decide", take, time.Second, false, "1 8"},
 	} {
 		virtually(t, func(t *testing.T, w *world) {
-			n, running := w.occupied()
-			if conn := w.begin(caller, c.path, c.body); !c.stays {
+			n, running := occupied(w)
+			if conn := begin(w, caller, c.path, c.body); !c.stays {
 				conn.Close()
 			}
 			time.Sleep(c.wait)
 			running.Finish()
-			next := w.begin(caller, c.nextPath, c.next).Receive().Body
-			same(t, c.path+" "+c.body, fmt.Sprint(n.front.config.Queue.Dropped.Load(), " ", remainingUnits.FindStringSubmatch(next)[1]), c.want)
+			next := begin(w, caller, c.nextPath, c.next).Receive().Body
+			same(t, c.path+" "+c.body, fmt.Sprint(n.Front.(*Front).config.Queue.Dropped.Load(), " ", remainingUnits.FindStringSubmatch(next)[1]), c.want)
 		})
 	}
 }
 
 func TestTakeIsStaleAtOnceAfterAPauseOfTheNode(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
-		n, running := w.occupied()
-		n.cluster.Close() // it stops ticking, as in a pause
+		n, running := occupied(w)
+		n.Cluster.Close() // it stops ticking, as in a pause
 		time.Sleep(time.Second)
-		w.begin(caller, "/v1/forward-auth", "").Close()
+		begin(w, caller, "/v1/forward-auth", "").Close()
 		running.Finish()
 		synctest.Wait()
-		same(t, "dropped takes", n.front.config.Queue.Dropped.Load(), 1)
+		same(t, "dropped takes", n.Front.(*Front).config.Queue.Dropped.Load(), 1)
 	})
 }
 
 func TestFullQueueAnswers503AndTheNodeStaysReady(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
-		n, running := w.occupied()
+		n, running := occupied(w)
 		long := `{"route":"GET /plain","caller":{"account":"1"}}` + strings.Repeat(" ", 4_000_000)
 		var last *apitest.Conn
 		for range 8 {
-			last = w.begin(caller, "/v1/decide", long)
+			last = begin(w, caller, "/v1/decide", long)
 		}
-		same(t, "the ninth", w.begin(caller, "/v1/decide", long).Receive().Body,
+		same(t, "the ninth", begin(w, caller, "/v1/decide", long).Receive().Body,
 			`{"type":"about:blank","title":"Service Unavailable","status":503,"detail":"too many connections"}`)
-		same(t, "readiness", apitest.Send(t, n.client, "GET", n.api+"/readyz", "").Body, "ready\n")
-		same(t, "ping", w.begin(caller, "/v1/ping", "").Receive().Body, "{\"patience\":1}\n")
+		same(t, "readiness", apitest.Send(t, n.Client, "GET", n.API+"/readyz", "").Body, "ready\n")
+		same(t, "ping", begin(w, caller, "/v1/ping", "").Receive().Body, "{\"patience\":1}\n")
 		running.Finish()
 		same(t, "left", remainingUnits.FindStringSubmatch(last.Receive().Body)[1], "1")
 	})
@@ -112,11 +110,11 @@ func TestFullQueueAnswers503AndTheNodeStaysReady(t *testing.T) {
 
 func TestPingVouchesForAnIdleCluster(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
-		w.pair(queuedRules)
+		w.Pair(queuedRules)
 		time.Sleep(2 * time.Second)
 		for range 10 {
 			time.Sleep(70 * time.Millisecond)
-			same(t, "ping", w.begin(caller, "/v1/ping", "").Receive().Body, "{\"patience\":0.75}\n")
+			same(t, "ping", begin(w, caller, "/v1/ping", "").Receive().Body, "{\"patience\":0.75}\n")
 		}
 	})
 }
@@ -127,17 +125,17 @@ func TestHeartbeatsOfANodeWithAQueueDoubleThePatienceOfItsPeer(t *testing.T) {
 			q := admission.NewSized(1, func() bool { return false })
 			running := q.Join(admission.Call{})
 			defer running.Finish()
-			peer := w.together(setup{rules: queuedRules, queue: q, change: func(c *cluster.Config) {
+			peer := w.Together(setup{Rules: queuedRules, Queue: q, Change: func(c *cluster.Config) {
 				if c.RPC.Self.Name == "n1" {
 					c.Overloaded = func() bool { return q.Overloaded(timing.OverloadedFor) }
 				}
 			}}, "n1", "n2")[1]
 			if queued {
-				w.begin(caller, "/v1/decide", "[]")
+				begin(w, caller, "/v1/decide", "[]")
 			}
 			time.Sleep(timing.LongWait + 3*timing.Beat)
-			w.net.Isolate("n1")
-			defer w.net.Reconnect("n1")
+			w.Net.Isolate("n1")
+			defer w.Net.Reconnect("n1")
 			rule, _ := leaky.NewRule(leaky.Bucket, 1, time.Hour)
 			var checks [][]leaky.Check
 			for partition := range uint32(20) { // of both nodes
@@ -145,7 +143,7 @@ func TestHeartbeatsOfANodeWithAQueueDoubleThePatienceOfItsPeer(t *testing.T) {
 			}
 			began := time.Now()
 			take := txn.Round{Action: leaky.Take, Options: txn.Options{OnUnreachable: txn.Allow}}
-			peer.cluster.NewStore().Decide(t.Context(), checks, take)
+			peer.Cluster.NewStore().Decide(t.Context(), checks, take)
 			same(t, "the peer's wait, in whole beats", time.Since(began).Round(timing.Beat), want)
 		})
 	}
@@ -153,12 +151,12 @@ func TestHeartbeatsOfANodeWithAQueueDoubleThePatienceOfItsPeer(t *testing.T) {
 
 func TestPingDoesNotVouchForASilentMember(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
-		w.pair(queuedRules)
-		same(t, "in calm", w.begin(caller, "/v1/ping", "").Receive().Body, "{\"patience\":0.75}\n")
-		w.net.Isolate("n2")
-		defer w.net.Reconnect("n2")
+		w.Pair(queuedRules)
+		same(t, "in calm", begin(w, caller, "/v1/ping", "").Receive().Body, "{\"patience\":0.75}\n")
+		w.Net.Isolate("n2")
+		defer w.Net.Reconnect("n2")
 		time.Sleep(150 * time.Millisecond)
-		same(t, "while n2 hangs", w.begin(caller, "/v1/ping", "").Receive().Body, "{\"patience\":0}\n")
+		same(t, "while n2 hangs", begin(w, caller, "/v1/ping", "").Receive().Body, "{\"patience\":0}\n")
 	})
 }
 
@@ -167,12 +165,12 @@ func TestBusyConnectionMakesRoomAfterItsAnswer(t *testing.T) {
 		const take = `{"route":"GET /plain","caller":{"account":"1"}}`
 		q := admission.NewSized(1, func() bool { return false })
 		running := q.Join(admission.Call{})
-		w.together(setup{rules: queuedRules, queue: q, connections: 16}, "n1")
+		w.Together(setup{Rules: queuedRules, Queue: q, Connections: 16}, "n1")
 		var conns []*apitest.Conn
 		for range 16 {
-			conns = append(conns, w.begin(caller, "/v1/decide", take))
+			conns = append(conns, begin(w, caller, "/v1/decide", take))
 		}
-		conns = append(conns, w.begin("bystander", "/v1/decide", take))
+		conns = append(conns, begin(w, "bystander", "/v1/decide", take))
 		running.Finish()
 		closed := 0
 		for _, c := range conns {

@@ -11,6 +11,7 @@ import (
 	"weir/httpfront/internal/server"
 	"weir/internal/records/override"
 	"weir/limiter"
+	"weir/tests/kit/fronttest"
 	"weir/tests/kit/testclock"
 )
 
@@ -18,12 +19,12 @@ import (
 // hash is H.
 func startWithCustomers(t *testing.T, tokens string) (*node, func(method, query, body string, headers ...string) string) {
 	const rules = "version: 1\nbuckets: {monthly: {limit: 5, period: month, key: [params.org], flags: {PRO: 50}}, user: {limit: 2, window: 1s}}\n"
-	n := start(t, setup{rules: rules, tokens: tokens, change: func(c *cluster.Config) { c.Wall = testclock.New().Now }})
+	n := start(t, setup{Rules: rules, Tokens: tokens, Change: func(c *cluster.Config) { c.Wall = testclock.New().Now }})
 	return n, func(method, query, body string, headers ...string) string {
 		t.Helper()
-		r := n.sendAs(method, n.admin+"/v1/overrides"+query, body, append(headers, "Content-Type", server.TypeJSON)...)
+		r := n.SendAs(method, n.Admin+"/v1/overrides"+query, body, append(headers, "Content-Type", server.TypeJSON)...)
 		if r.Status != 200 {
-			p := parse[map[string]any](t, r.Body)
+			p := fronttest.Parse[map[string]any](t, r.Body)
 			field, _ := p["field"].(string)
 			return fmt.Sprintf("%d %s: %s", r.Status, field, p["detail"])
 		}
@@ -49,13 +50,13 @@ func TestOverrideIsSetListedAndRemoved(t *testing.T) {
 	same(t, "remove", call("DELETE", "?param=org=acme&name=launch", ""), `{"was_set":true,"storage":"memory","unreached":0,"overrides":[]}`)
 
 	call("POST", "?by=anna", launch)
-	n.limiter.SetPolicy(parsed(t, "version: 1\nbuckets: {daily: {limit: 5, period: day, key: [params.org]}}\n"))
+	n.Limiter.SetPolicy(parsed(t, "version: 1\nbuckets: {daily: {limit: 5, period: day, key: [params.org]}}\n"))
 	inert := strings.TrimSuffix(listed, `}`) + `,"inert":["extra.monthly: unknown bucket \"monthly\"; use daily"]}`
-	n.clock.Advance(72*time.Hour - 1)
+	n.Clock.Advance(72*time.Hour - 1)
 	same(t, "inert", call("GET", "", ""), `{"overrides":[`+inert+`]}`)
 	same(t, "what was listed can be set", call("POST", "", "["+strings.Replace(inert, "H", `""`, 1)+"]"),
 		`{"added":0,"changed":0,"unchanged":1,"capacity":1048575,"dry_run":false,"storage":"memory","unreached":0}`)
-	n.clock.Advance(1)
+	n.Clock.Advance(1)
 	same(t, "ended", call("GET", "", ""), none)
 }
 
@@ -66,7 +67,7 @@ func TestPagesOfOverridesKeepSubjectsTogether(t *testing.T) {
 	for limit, want := range map[int]string{1: "1001/ | 7/ | b/z b/y | c/ |", 3: "1001/ 7/ | b/z b/y c/ |"} {
 		var got []string
 		for after, more := "", true; more; more = after != "" {
-			page := parse[struct {
+			page := fronttest.Parse[struct {
 				Overrides []override.JSON `json:"overrides"`
 				Next      string          `json:"next"`
 			}](t, strings.ReplaceAll(call("GET", fmt.Sprintf("?limit=%d&after=%s", limit, after), ""), ":H", `:""`))
@@ -112,20 +113,20 @@ func TestRoleOverridesAllowsNothingElse(t *testing.T) {
 	n, call := startWithCustomers(t, someTokens+"\noverrides "+token)
 	same(t, "its own", call("GET", "", "", "Authorization", "Bearer "+token), `{"overrides":[]}`)
 	same(t, "another role", call("GET", "", "", "Authorization", "Bearer "+decideToken), "403 : this needs a token with the role overrides, support or admin")
-	same(t, "another endpoint", n.sendAs("GET", n.admin+"/v1/blocks", "", "Authorization", "Bearer "+token).Status, 403)
+	same(t, "another endpoint", n.SendAs("GET", n.Admin+"/v1/blocks", "", "Authorization", "Bearer "+token).Status, 403)
 }
 
 func TestBlockOfParamIsAnOverrideAndABlock(t *testing.T) {
 	n, call := startWithCustomers(t, "")
-	hash := fmt.Sprintf("%016x", n.limiter.SubjectHash(limiter.Subject{Param: "org", Value: "acme"}))
+	hash := fmt.Sprintf("%016x", n.Limiter.SubjectHash(limiter.Subject{Param: "org", Value: "acme"}))
 	block := `{"caller_hash":"` + hash + `","retry_after":3600,"ends_at":"2026-01-01T01:00:00Z","reason":"","by":"anna","params":{"org":"acme"}`
 	for _, ref := range []string{`{"params":{"org":"acme"}}`, `{"caller_hash":"` + hash + `"}`} {
-		same(t, "block", n.post("/v1/block", `{"params":{"org":"acme"},"for":"1h","by":"anna"}`), "200 "+block+`,"storage":"memory","unreached":0}`)
-		same(t, "blocks", n.send("GET", n.admin+"/v1/blocks", "").Body, `{"blocks":[`+block+"}]}\n")
-		same(t, "metric", n.scrape("weir_blocks "), "weir_blocks 1\n")
+		same(t, "block", post(n, "/v1/block", `{"params":{"org":"acme"},"for":"1h","by":"anna"}`), "200 "+block+`,"storage":"memory","unreached":0}`)
+		same(t, "blocks", n.Send("GET", n.Admin+"/v1/blocks", "").Body, `{"blocks":[`+block+"}]}\n")
+		same(t, "metric", n.Scrape("weir_blocks "), "weir_blocks 1\n")
 		same(t, "overrides", call("GET", "", ""),
 			`{"overrides":[{"params":{"org":"acme"},"name":"block","blocked":true,"until":"2026-01-01T01:00:00Z","by":"anna","at":"2026-01-01T00:00:00Z","subject_hash":H}]}`)
-		same(t, ref, n.post("/v1/unblock", ref), `200 {"caller_hash":"`+hash+`","was_blocked":true,"storage":"memory","unreached":0}`)
-		same(t, "no blocks", n.send("GET", n.admin+"/v1/blocks", "").Body, `{"blocks":[]}`+"\n")
+		same(t, ref, post(n, "/v1/unblock", ref), `200 {"caller_hash":"`+hash+`","was_blocked":true,"storage":"memory","unreached":0}`)
+		same(t, "no blocks", n.Send("GET", n.Admin+"/v1/blocks", "").Body, `{"blocks":[]}`+"\n")
 	}
 }

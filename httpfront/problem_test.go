@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"weir/httpfront/internal/server"
+	"weir/tests/kit/fronttest"
 )
 
 // problemText is the JSON of a problem.
@@ -19,7 +20,7 @@ type problemText struct {
 
 // Problems name the wrong member and the expected value.
 func TestProblemsOfBadBodies(t *testing.T) {
-	n := newFront(t, setup{rules: fuzzRules})
+	n := newFront(t, setup{Rules: fuzzRules})
 	nested := func(depth int) string { return strings.Repeat(`{"a":`, depth) + "1" + strings.Repeat("}", depth) }
 	for _, c := range []struct{ body, field, detail string }{
 		// Not JSON.
@@ -106,14 +107,14 @@ func TestProblemsOfBadBodies(t *testing.T) {
 		{`[]`, "", "an empty array asks nothing"},
 		{strings.Repeat("[", 20_000), "", "malformed JSON at byte 10000: exceeded max depth"},
 	} {
-		a := n.front.decide(&server.Request{Context: t.Context(), Body: []byte(c.body)})
-		p := parse[problemText](t, string(a.Body))
+		a := n.Front.(*Front).decide(&server.Request{Context: t.Context(), Body: []byte(c.body)})
+		p := fronttest.Parse[problemText](t, string(a.Body))
 		want := problemText{"about:blank", "Bad Request", 400, c.detail, c.field}
 		if a.Status != http.StatusBadRequest || p != want {
 			t.Errorf("%.80q: HTTP %d\n got %+v\nwant %+v", c.body, a.Status, p, want)
 		}
 	}
-	long := n.front.decide(&server.Request{Context: t.Context(), Body: []byte(elements(1001, "{}"))})
+	long := n.Front.(*Front).decide(&server.Request{Context: t.Context(), Body: []byte(elements(1001, "{}"))})
 	same(t, "1,001 elements", long.Status, 413)
 	same(t, "1,001 elements", string(long.Body),
 		`{"type":"about:blank","title":"Request Entity Too Large","status":413,"detail":"more than 1000 requests in one array"}`)
@@ -121,8 +122,8 @@ func TestProblemsOfBadBodies(t *testing.T) {
 
 // An element of an array has the same problem as a single body.
 func TestProblemsOfBadElements(t *testing.T) {
-	n := newFront(t, setup{rules: fuzzRules})
-	a := n.front.decide(&server.Request{Context: t.Context(), Body: []byte(
+	n := newFront(t, setup{Rules: fuzzRules})
+	a := n.Front.(*Front).decide(&server.Request{Context: t.Context(), Body: []byte(
 		"[7, {\"colour\":1}, {\"route\":\"\xff\"}, {\"mode\":1,\"mode\":1}, [], null, {\"caller\":{\"flags\":[7]},\"route\":\"GET /a\"}]")})
 	same(t, "status", a.Status, 200)
 	problem := func(detail, field string) string {
@@ -145,7 +146,7 @@ func TestProblemsOfBadElements(t *testing.T) {
 
 // Clients match the detail, so the hint is a field of its own.
 func TestUnknownFieldHasAHint(t *testing.T) {
-	n := start(t, setup{rules: oneBucket})
+	n := start(t, setup{Rules: oneBucket})
 	const (
 		flags  = `a plan is a flag; put it into the list flags`
 		caller = `put it into caller, which has account, ip, and the plan in the list flags`
@@ -155,7 +156,7 @@ func TestUnknownFieldHasAHint(t *testing.T) {
 	unknown := func(field, hint string) string {
 		return begins + field + `","hint":"` + hint + `"}`
 	}
-	n.calls(
+	callsOf(n,
 		called{"decide", `{"caller":{"plan":"PRO"}}`, unknown("caller.plan", flags)},
 		called{"decide", `[{"caller":{"tier":"PRO"}}]`, `[{"error":` + begins + `caller.tier"}}]`}, // see Problem.AppendJSON
 		called{"decide", `{"account":"1"}`, unknown("account", caller)},

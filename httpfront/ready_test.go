@@ -7,8 +7,6 @@ import (
 	"weir/tests/kit/apitest"
 )
 
-const question = `{"route":"GET /plain","caller":{"account":"1"}}`
-
 func unready(detail string) string {
 	return `{"type":"about:blank","title":"Service Unavailable","status":503,"detail":"` + detail + `"}`
 }
@@ -23,46 +21,46 @@ func checkUnready(t *testing.T, what string, r apitest.Reply, detail string) {
 }
 
 func TestBeforeReady(t *testing.T) {
-	n := start(t, setup{rules: oneBucket, notReady: true})
-	for _, address := range []string{n.api, n.admin} {
-		checkUnready(t, "readyz", n.send("GET", address+"/readyz", ""), "joining")
-		checkUnready(t, "healthcheck", n.send("GET", address+"/healthcheck", ""), "joining")
-		r := n.send("GET", address+"/healthz", "")
+	n := start(t, setup{Rules: oneBucket, NotReady: true})
+	for _, address := range []string{n.API, n.Admin} {
+		checkUnready(t, "readyz", n.Send("GET", address+"/readyz", ""), "joining")
+		checkUnready(t, "healthcheck", n.Send("GET", address+"/healthcheck", ""), "joining")
+		r := n.Send("GET", address+"/healthz", "")
 		same(t, "healthz", r.Status, 200)
 		same(t, "healthz", r.Body, "ok\n")
 		same(t, "healthz", r.Closes, false)
 	}
 	for _, body := range []string{question, "[" + question + "]", strings.TrimSuffix(question, "}") + `,"action":"peek"}`, "", "x"} {
-		checkUnready(t, body, n.send("POST", n.api+"/v1/decide", body), "this node is not ready to decide")
+		checkUnready(t, body, n.Send("POST", n.API+"/v1/decide", body), "this node is not ready to decide")
 	}
 
-	n.front.SetReady()
-	for _, address := range []string{n.api, n.admin} {
-		r := n.send("GET", address+"/readyz", "")
+	n.Front.SetReady()
+	for _, address := range []string{n.API, n.Admin} {
+		r := n.Send("GET", address+"/readyz", "")
 		same(t, "readyz", r.Status, 200)
 		same(t, "readyz", r.Body, "ready\n")
 		same(t, "readyz", r.Header.Get("Retry-After"), "")
 	}
 	// The requests before took nothing.
-	same(t, "decided", n.decide(question),
+	same(t, "decided", n.Decide(question),
 		`{"allowed":true,"headers":{},"effects":[],"degraded":false,"buckets":[{"bucket":"plain","allowed":true,"limit":2,"remaining":1,"retry_after":0,"reset_after":5}]}`)
 }
 
 func TestDraining(t *testing.T) {
-	n := start(t, setup{rules: oneBucket})
+	n := start(t, setup{Rules: oneBucket})
 	// Open connections end after their next answer, new ones after the first.
 	before := map[string]*apitest.Conn{}
-	for _, address := range []string{n.api, n.admin} {
-		before[address] = n.dial(address)
+	for _, address := range []string{n.API, n.Admin} {
+		before[address] = n.Dial(address)
 		before[address].Send("GET /readyz HTTP/1.1\r\nHost: x\r\n\r\n")
 		r := before[address].Receive()
 		same(t, "before", r.Status, 200)
 		same(t, "before", r.Closes, false)
 	}
-	n.front.Drain()
-	n.front.SetReady() // has no effect any more
+	n.Front.Drain()
+	n.Front.SetReady() // has no effect any more
 	for address, c := range before {
-		for _, c := range []*apitest.Conn{c, n.dial(address)} {
+		for _, c := range []*apitest.Conn{c, n.Dial(address)} {
 			c.Send("GET /readyz HTTP/1.1\r\nHost: x\r\n\r\n")
 			r := c.Receive()
 			checkUnready(t, "readyz", r, "draining")
@@ -70,17 +68,17 @@ func TestDraining(t *testing.T) {
 				t.Error("the connection goes on")
 			}
 		}
-		r := n.send("GET", address+"/healthz", "")
+		r := n.Send("GET", address+"/healthz", "")
 		same(t, "healthz", r.Status, 200)
 		same(t, "healthz", r.Closes, true)
 	}
-	r := n.send("POST", n.api+"/v1/decide", question)
+	r := n.Send("POST", n.API+"/v1/decide", question)
 	same(t, "decided", r.Status, 200)
 	same(t, "decided", r.Closes, true)
 	same(t, "decided", r.Body,
 		`{"allowed":true,"headers":{},"effects":[],"degraded":false,"buckets":[{"bucket":"plain","allowed":true,"limit":2,"remaining":1,"retry_after":0,"reset_after":5}]}`)
 	for path, status := range map[string]int{"/metrics": 200, "/v1/cluster": 200, "/debug/pprof/": 200, "/nope": 404} {
-		r := n.send("GET", n.admin+path, "")
+		r := n.Send("GET", n.Admin+path, "")
 		same(t, path, r.Status, status)
 		same(t, path, r.Closes, true)
 	}
@@ -88,10 +86,10 @@ func TestDraining(t *testing.T) {
 
 // A node that stops before it is ready decides nothing: it does not know the owners yet.
 func TestDrainingBeforeReady(t *testing.T) {
-	n := start(t, setup{rules: oneBucket, notReady: true})
-	n.front.Drain()
-	r := n.send("POST", n.api+"/v1/decide", question)
+	n := start(t, setup{Rules: oneBucket, NotReady: true})
+	n.Front.Drain()
+	r := n.Send("POST", n.API+"/v1/decide", question)
 	checkUnready(t, "decide", r, "this node is not ready to decide")
 	same(t, "decide", r.Closes, true)
-	checkUnready(t, "readyz", n.send("GET", n.api+"/readyz", ""), "draining")
+	checkUnready(t, "readyz", n.Send("GET", n.API+"/readyz", ""), "draining")
 }

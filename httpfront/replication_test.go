@@ -11,10 +11,10 @@ import (
 )
 
 // moves returns the metrics of replication and moves that are not zero.
-func (n *node) moves() string {
-	n.t.Helper()
+func moves(n *node) string {
+	n.T.Helper()
 	var out []string
-	for line := range strings.Lines(n.scrape("weir_calls_total", "weir_circuit_open", "weir_degraded_total",
+	for line := range strings.Lines(n.Scrape("weir_calls_total", "weir_circuit_open", "weir_degraded_total",
 		"weir_handoff_keys_total", "weir_handoff_partitions", "weir_replication_lag_seconds", "weir_unreplicated_admitted")) {
 		if line = strings.TrimSpace(line); !strings.HasSuffix(line, " 0") {
 			out = append(out, strings.TrimPrefix(line, "weir_"))
@@ -24,14 +24,14 @@ func (n *node) moves() string {
 }
 
 // transfers returns the same from /v1/cluster, with the circuit and the buckets of each member.
-func (n *node) transfers() string {
-	n.t.Helper()
-	d := n.describe()
+func transfers(n *node) string {
+	n.T.Helper()
+	d := describe(n)
 	out := fmt.Sprintf("lag=%v moving=%d given=%d taken=%d keys=%d", d.Lag, d.Moves.Moving, d.Moves.Given, d.Moves.Taken, d.Moves.Keys)
 	for _, m := range d.Members {
 		live, err := json.Marshal(m.LiveBuckets)
 		if err != nil {
-			n.t.Fatal(err)
+			n.T.Fatal(err)
 		}
 		out += fmt.Sprintf(" %s=%s,%s", m.Name, m.Circuit, live)
 	}
@@ -53,8 +53,8 @@ const plainRefused = `{"allowed":false,"reason":"bucket","status":429,"headers":
 // before. The node knows its own number of buckets; that of n2 takes two hops.
 func TestShowsReplicationLag(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
-		n1, n2 := w.pair(oneBucket)
-		near := n1.account("n1")
+		n1, n2 := w.Pair(oneBucket)
+		near := n1.Account("n1")
 		for _, step := range []struct {
 			name      string
 			do        func()
@@ -64,38 +64,38 @@ func TestShowsReplicationLag(t *testing.T) {
 		}{
 			{"at rest", func() {}, "", "", "lag=0 moving=0 given=0 taken=0 keys=0 n1=closed,0 n2=closed,0"},
 			{
-				"before the beat", func() { w.afterBeat(); n1.decide(plainOf(near, "")) },
+				"before the beat", func() { w.AfterBeat(); n1.Decide(plainOf(near, "")) },
 				"calls_total{path=\"local\"} 1\nreplication_lag_seconds 0.015\nunreplicated_admitted 1", "",
 				"lag=0.017 moving=0 given=0 taken=0 keys=0 n1=closed,1 n2=closed,0",
 			},
 			{
-				"after it", w.afterBeat,
+				"after it", w.AfterBeat,
 				`calls_total{path="local"} 1`, "",
 				"lag=0 moving=0 given=0 taken=0 keys=0 n1=closed,1 n2=closed,0",
 			},
 			{
 				// A peek and a refusal admit nothing.
 				"cut off", func() {
-					w.afterBeat()
-					w.net.Cut("n1", "n2")
-					n1.decide(peek(plainOf(near, "")))
-					n1.decide(plainOf(near, ""))
-					same(t, "the third", n1.decide(plainOf(near, "")), plainRefused)
+					w.AfterBeat()
+					w.Net.Cut("n1", "n2")
+					n1.Decide(peek(plainOf(near, "")))
+					n1.Decide(plainOf(near, ""))
+					same(t, "the third", n1.Decide(plainOf(near, "")), plainRefused)
 					time.Sleep(time.Second)
 				},
 				"calls_total{path=\"local\"} 4\ncircuit_open 1\nreplication_lag_seconds 1.015\nunreplicated_admitted 1", "circuit_open 1",
 				"lag=2.015 moving=0 given=0 taken=0 keys=0 n1=closed,1 n2=open,null", // after waiting for n2
 			},
 			{
-				"healed", func() { w.net.Heal("n1", "n2"); time.Sleep(2 * time.Second); w.afterBeat() },
+				"healed", func() { w.Net.Heal("n1", "n2"); time.Sleep(2 * time.Second); w.AfterBeat() },
 				`calls_total{path="local"} 4`, "",
 				"lag=0 moving=0 given=0 taken=0 keys=0 n1=closed,1 n2=closed,0",
 			},
 		} {
 			step.do()
-			same(t, step.name, n1.moves(), step.moves)
-			same(t, step.name+", of its backup", n2.moves(), step.backup)
-			same(t, step.name, n1.transfers(), step.transfers)
+			same(t, step.name, moves(n1), step.moves)
+			same(t, step.name+", of its backup", moves(n2), step.backup)
+			same(t, step.name, transfers(n1), step.transfers)
 		}
 	})
 }
@@ -104,23 +104,23 @@ func TestShowsReplicationLag(t *testing.T) {
 // degraded.
 func TestShowsFailover(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
-		n1, _ := w.pair(oneBucket)
-		far := n1.account("n2")
-		same(t, "before", n1.decide(plainOf(far, "")), plainSays(1, false))
-		w.afterBeat()
-		w.net.Crash("n2")
+		n1, _ := w.Pair(oneBucket)
+		far := n1.Account("n2")
+		same(t, "before", n1.Decide(plainOf(far, "")), plainSays(1, false))
+		w.AfterBeat()
+		w.Net.Crash("n2")
 		names := []string{"weir_calls_total", "weir_circuit_open", "weir_degraded_total", `weir_handoff_partitions{state="taken"}`, `weir_handoff_partitions{state="given"}`}
 		for _, step := range []struct{ name, answer, says string }{
 			{"the first asks in vain", strings.Replace(plainSays(0, true), `,"buckets"`, `,"taken":true,"buckets"`, 1), "backup=1 forwarded=2 local=0"},
 			{"the next goes to the backup at once", plainRefused, "backup=2 forwarded=2 local=1"},
 			{"and so on", plainRefused, "backup=3 forwarded=2 local=2"},
 		} {
-			same(t, step.name, n1.decide(plainOf(far, "")), step.answer)
+			same(t, step.name, n1.Decide(plainOf(far, "")), step.answer)
 			var backup, forwarded, local int
 			if _, err := fmt.Sscanf(step.says, "backup=%d forwarded=%d local=%d", &backup, &forwarded, &local); err != nil {
 				t.Fatal(err)
 			}
-			same(t, step.name, n1.scrape(names...), fmt.Sprintf(`weir_calls_total{path="backup"} %d
+			same(t, step.name, n1.Scrape(names...), fmt.Sprintf(`weir_calls_total{path="backup"} %d
 weir_calls_total{path="forwarded"} %d
 weir_calls_total{path="local"} %d
 weir_circuit_open 1
@@ -134,7 +134,7 @@ weir_handoff_partitions{state="given"} 0
 weir_handoff_partitions{state="taken"} 1
 `, backup, forwarded, local))
 		}
-		d := n1.describe()
+		d := describe(n1)
 		same(t, "taken", d.Moves.Taken, 1)
 		same(t, "given", d.Moves.Given, 0)
 		same(t, "n1", d.Members[0].Circuit, "closed")
@@ -146,31 +146,31 @@ weir_handoff_partitions{state="taken"} 1
 func TestShowsHandover(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		m1, m2 := member("n1", ring.Active), member("n2", ring.Active)
-		n1 := w.together(backedUp(oneBucket), "n1")[0]
+		n1 := w.Together(backedUp(oneBucket), "n1")[0]
 		for i := range 40 {
-			n1.decide(plainOf(fmt.Sprint(i), ""))
+			n1.Decide(plainOf(fmt.Sprint(i), ""))
 		}
-		same(t, "alone", n1.moves(), "calls_total{path=\"local\"} 40\nunreplicated_admitted 40")
+		same(t, "alone", moves(n1), "calls_total{path=\"local\"} 40\nunreplicated_admitted 40")
 		s := backedUp(oneBucket)
-		s.name, s.members = "n2", []ring.Member{m1, m2}
-		n2 := w.start(s)
-		n1.sees(m1, m2)
+		s.Name, s.Members = "n2", []ring.Member{m1, m2}
+		n2 := w.Start(s)
+		n1.Sees(m1, m2)
 		// n2 receives its own partitions, and copies of the others as their backup.
-		same(t, "under way", n1.moves(), "calls_total{path=\"local\"} 40\nhandoff_partitions{state=\"moving\"} 1021\nreplication_lag_seconds 0.015\nunreplicated_admitted 40")
-		w.settle(n1, n2)
-		owned := n2.cluster.View().Owned("n2")
-		same(t, "given", n1.moves(), fmt.Sprintf("calls_total{path=\"local\"} 40\nhandoff_keys_total 40\nhandoff_partitions{state=\"given\"} %d", owned))
-		same(t, "who was given", n2.moves(), "")
-		there := n2.cluster.LiveCounts()
+		same(t, "under way", moves(n1), "calls_total{path=\"local\"} 40\nhandoff_partitions{state=\"moving\"} 1021\nreplication_lag_seconds 0.015\nunreplicated_admitted 40")
+		w.Settle(n1, n2)
+		owned := n2.Cluster.View().Owned("n2")
+		same(t, "given", moves(n1), fmt.Sprintf("calls_total{path=\"local\"} 40\nhandoff_keys_total 40\nhandoff_partitions{state=\"given\"} %d", owned))
+		same(t, "who was given", moves(n2), "")
+		there := n2.Cluster.LiveCounts()
 		if there == 0 || there == 40 {
 			t.Fatalf("n2 holds %d buckets of 40", there)
 		}
-		same(t, "all that there is", n1.transfers(), fmt.Sprintf("lag=0 moving=0 given=%d taken=0 keys=40 n1=closed,%d n2=closed,%d", owned, 40-there, there))
-		same(t, "all that there is", n2.transfers(), fmt.Sprintf("lag=0 moving=0 given=0 taken=0 keys=0 n1=closed,%d n2=closed,%d", 40-there, there))
+		same(t, "all that there is", transfers(n1), fmt.Sprintf("lag=0 moving=0 given=%d taken=0 keys=40 n1=closed,%d n2=closed,%d", owned, 40-there, there))
+		same(t, "all that there is", transfers(n2), fmt.Sprintf("lag=0 moving=0 given=0 taken=0 keys=0 n1=closed,%d n2=closed,%d", 40-there, there))
 		for i := range 40 {
-			same(t, "nothing is refilled", n1.decide(plainOf(fmt.Sprint(i), "")), plainSays(0, false))
+			same(t, "nothing is refilled", n1.Decide(plainOf(fmt.Sprint(i), "")), plainSays(0, false))
 		}
-		same(t, "where they are", n1.scrape("weir_calls_total"), fmt.Sprintf(`weir_calls_total{path="backup"} 0
+		same(t, "where they are", n1.Scrape("weir_calls_total"), fmt.Sprintf(`weir_calls_total{path="backup"} 0
 weir_calls_total{path="forwarded"} %d
 weir_calls_total{path="local"} %d
 `, there, 80-there))

@@ -9,6 +9,7 @@ import (
 	"weir/httpfront/internal/server"
 	"weir/limiter"
 	"weir/tests/kit/effort"
+	"weir/tests/kit/fronttest"
 	"weir/tests/kit/testclock"
 )
 
@@ -16,19 +17,19 @@ import (
 // that charge one, and that call the admin port.
 func startWithUsage(t *testing.T) (charge func(org string, cost int), call func(method, path, body string) string) {
 	const rules = "version: 1\nbuckets: {monthly: {limit: 50, period: month, key: [params.org], report: true}}\n"
-	n := start(t, setup{rules: rules, change: func(c *cluster.Config) { c.Wall = testclock.New().Now }})
+	n := start(t, setup{Rules: rules, Change: func(c *cluster.Config) { c.Wall = testclock.New().Now }})
 	charge = func(org string, cost int) {
 		body := fmt.Sprintf(`{"buckets":["monthly"],"params":{"org":%q},"action":"charge","cost":%d}`, org, cost)
-		same(t, "status", n.sendAs("POST", n.api+"/v1/decide", body, "Content-Type", server.TypeJSON).Status, 200)
+		same(t, "status", n.SendAs("POST", n.API+"/v1/decide", body, "Content-Type", server.TypeJSON).Status, 200)
 	}
 	for i, org := range "abcde" {
 		charge(string(org), 10*(i+1))
 	}
 	return charge, func(method, path, body string) string {
 		t.Helper()
-		r := n.sendAs(method, n.admin+path, body, "Content-Type", server.TypeJSON)
+		r := n.SendAs(method, n.Admin+path, body, "Content-Type", server.TypeJSON)
 		if r.Status != 200 {
-			p := parse[map[string]any](t, r.Body)
+			p := fronttest.Parse[map[string]any](t, r.Body)
 			return fmt.Sprintf("%d %s: %s", r.Status, p["field"], p["detail"])
 		}
 		return strings.TrimSpace(r.Body)
@@ -65,7 +66,7 @@ func TestPagesOfUsageShowOneMoment(t *testing.T) {
 		charge, call := startWithUsage(t)
 		var got []string
 		for after, more := "", true; more; more = after != "" {
-			page := parse[struct {
+			page := fronttest.Parse[struct {
 				Usage []limiter.Usage `json:"usage"`
 				Next  string          `json:"next"`
 				Total int             `json:"total"`
@@ -94,7 +95,7 @@ func TestPagesBeyondTheFirstThousandSkipAndRepeatNobody(t *testing.T) {
 	}
 	seen := make(map[string]bool)
 	for after, more := "", true; more; more = after != "" {
-		page := parse[struct {
+		page := fronttest.Parse[struct {
 			Usage []limiter.Usage `json:"usage"`
 			Next  string          `json:"next"`
 			Total int             `json:"total"`

@@ -11,19 +11,19 @@ import (
 	"weir/ring"
 )
 
-// why returns the answer of /v1/why for a person, such as `"account":"1001"`. It leaves out the verdict, and what only
+// askWhy returns the answer of /v1/why for a person, such as `"account":"1001"`. It leaves out the verdict, and what only
 // serves that.
-func (n *node) why(person string) string {
-	n.t.Helper()
-	return forVerdict.ReplaceAllString(n.post("/v1/why", "{"+person+"}"), "")
+func askWhy(n *node, person string) string {
+	n.T.Helper()
+	return forVerdict.ReplaceAllString(post(n, "/v1/why", "{"+person+"}"), "")
 }
 
 var forVerdict = regexp.MustCompile(`"verdict":.*"not_examined":\[.*?\],|,"plain":true`)
 
 // verdict returns the state of the verdict on a person, and the buckets that it does not cover.
-func (n *node) verdict(person string) string {
-	n.t.Helper()
-	found := regexp.MustCompile(`"state":"(\w+)".*"not_examined":(\[.*?\])`).FindStringSubmatch(n.post("/v1/why", "{"+person+"}"))
+func verdict(n *node, person string) string {
+	n.T.Helper()
+	found := regexp.MustCompile(`"state":"(\w+)".*"not_examined":(\[.*?\])`).FindStringSubmatch(post(n, "/v1/why", "{"+person+"}"))
 	return strings.Join(found[1:], " ")
 }
 
@@ -42,31 +42,31 @@ func refusedBy(reason, bucket, credential, ip string, count int, last, retryAfte
 // each of its calls may reach another node.
 func TestWhyFindsForgottenCronJob(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
-		n1, n2 := w.pair(blockable)
+		n1, n2 := w.Pair(blockable)
 		const job = `{"route":"GET /plain","caller":{"account":"1001","credential":"bot","ip":"10.0.3.17"}}`
-		n2.decide("[" + job + "," + job + "," + job + "]")
-		n1.clock.Advance(4*time.Minute + 1500*time.Millisecond)
-		n1.decide(job)
-		n1.decide(peek(job))
-		n1.decide(`{"route":"GET /plain","caller":{"account":"1001","ip":"203.0.113.7"}}`)
+		n2.Decide("[" + job + "," + job + "," + job + "]")
+		n1.Clock.Advance(4*time.Minute + 1500*time.Millisecond)
+		n1.Decide(job)
+		n1.Decide(peek(job))
+		n1.Decide(`{"route":"GET /plain","caller":{"account":"1001","ip":"203.0.113.7"}}`)
 		cron := refusedBy("bucket", "plain", "bot", "10.0.3.17", 2, "00:04:01", "5")
 		for _, n := range []*node{n1, n2} {
-			same(t, "over all credentials, on "+n.name, n.why(`"account":"1001"`), explained("", cron, ""))
+			same(t, "over all credentials, on "+n.Name, askWhy(n, `"account":"1001"`), explained("", cron, ""))
 		}
-		same(t, "her bot", n1.why(`"caller_hash":"`+hashOf(t, policy.Caller{Account: "1001", Credential: new(policy.CredentialBot)})+`"`), explained("", cron, ""))
-		same(t, "her session", n1.why(`"caller_hash":"`+hashOf(t, policy.Caller{Account: "1001"})+`"`), explained("", "", ""))
-		same(t, "the verdict", n1.verdict(`"account":"1001"`), `limited ["bearer tokens of applications","mail"]`)
-		same(t, "the verdict on a hash", n1.verdict(`"caller_hash":"0123456789abcdef"`), `not_limited ["global","plain","mail","greet/r"]`)
-		same(t, "another account", n1.why(`"account":"1002"`), explained("", "", ""))
-		same(t, "its address", n1.why(`"ip":"10.0.3.17"`), explained("", "", ""))
+		same(t, "her bot", askWhy(n1, `"caller_hash":"`+hashOf(t, policy.Caller{Account: "1001", Credential: new(policy.CredentialBot)})+`"`), explained("", cron, ""))
+		same(t, "her session", askWhy(n1, `"caller_hash":"`+hashOf(t, policy.Caller{Account: "1001"})+`"`), explained("", "", ""))
+		same(t, "the verdict", verdict(n1, `"account":"1001"`), `limited ["bearer tokens of applications","mail"]`)
+		same(t, "the verdict on a hash", verdict(n1, `"caller_hash":"0123456789abcdef"`), `not_limited ["global","plain","mail","greet/r"]`)
+		same(t, "another account", askWhy(n1, `"account":"1002"`), explained("", "", ""))
+		same(t, "its address", askWhy(n1, `"ip":"10.0.3.17"`), explained("", "", ""))
 
-		w.clock.Advance(5 * time.Second)
-		same(t, "later", n1.why(`"account":"1001"`), explained("", strings.Replace(cron, `"retry_after":5`, `"retry_after":0`, 1), ""))
+		w.Clock.Advance(5 * time.Second)
+		same(t, "later", askWhy(n1, `"account":"1001"`), explained("", strings.Replace(cron, `"retry_after":5`, `"retry_after":0`, 1), ""))
 		for _, n := range []*node{n1, n2} {
-			n.clock.Advance(10 * time.Minute)
+			n.Clock.Advance(10 * time.Minute)
 		}
-		same(t, "ten minutes later", n1.why(`"account":"1001"`), explained("", "", ""))
-		same(t, "the log has the address", strings.Contains(n1.log.String()+n2.log.String(), "10.0.3.17"), false)
+		same(t, "ten minutes later", askWhy(n1, `"account":"1001"`), explained("", "", ""))
+		same(t, "the log has the address", strings.Contains(n1.Log.String()+n2.Log.String(), "10.0.3.17"), false)
 	})
 }
 
@@ -86,94 +86,94 @@ func TestWhyKnowsChangedPolicy(t *testing.T) {
 		{"switch", oneBucket, "routes:", "switches: {disable_rate_limits: true}\nroutes:"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			n := start(t, setup{rules: c.rules})
-			n.decide("[" + ask + "," + ask + "," + ask + "]")
+			n := start(t, setup{Rules: c.rules})
+			n.Decide("[" + ask + "," + ask + "," + ask + "]")
 			reason, bucket := "bucket", "plain"
 			if c.rules == global {
 				reason, bucket = "global", "global"
 			}
-			same(t, "refused", n.why(`"account":"1001"`), explained("", refusedBy(reason, bucket, "session", "", 1, "00:00:00", "5"), ""))
-			n.limiter.SetPolicy(parsed(t, strings.Replace(c.rules, c.old, c.new, 1)))
-			n.clock.Advance(500 * time.Millisecond)
-			same(t, "changed", n.why(`"account":"1001"`), explained("", refusedBy(reason, bucket, "session", "", 1, "00:00:00", "0"), ""))
-			same(t, "the verdict", strings.Fields(n.verdict(`"account":"1001"`))[0], "not_limited")
+			same(t, "refused", askWhy(n, `"account":"1001"`), explained("", refusedBy(reason, bucket, "session", "", 1, "00:00:00", "5"), ""))
+			n.Limiter.SetPolicy(parsed(t, strings.Replace(c.rules, c.old, c.new, 1)))
+			n.Clock.Advance(500 * time.Millisecond)
+			same(t, "changed", askWhy(n, `"account":"1001"`), explained("", refusedBy(reason, bucket, "session", "", 1, "00:00:00", "0"), ""))
+			same(t, "the verdict", strings.Fields(verdict(n, `"account":"1001"`))[0], "not_limited")
 		})
 	}
 }
 
 func TestWhyShowsBlocksOfAllCredentials(t *testing.T) {
-	n := start(t, setup{rules: blockable})
+	n := start(t, setup{Rules: blockable})
 	const bearer = `{"account":"1001","credential":"bearer","application":"7"}`
-	n.post("/v1/block", `{"caller":`+bearer+`,"for":"1h","reason":"ticket 4711","by":"anna"}`)
-	n.post("/v1/block", `{"caller":{"account":"1001","credential":"bot"},"for":"2h"}`)
-	n.post("/v1/block", `{"caller":{"account":"1002"},"for":"1h"}`)
-	n.post("/v1/block", `{"caller":{"ip":"192.0.2.1"},"for":"1h"}`)
+	post(n, "/v1/block", `{"caller":`+bearer+`,"for":"1h","reason":"ticket 4711","by":"anna"}`)
+	post(n, "/v1/block", `{"caller":{"account":"1001","credential":"bot"},"for":"2h"}`)
+	post(n, "/v1/block", `{"caller":{"account":"1002"},"for":"1h"}`)
+	post(n, "/v1/block", `{"caller":{"ip":"192.0.2.1"},"for":"1h"}`)
 	block := func(caller policy.Caller, reason, by string, hours int) string {
 		return fmt.Sprintf(`{"caller_hash":%q,"retry_after":%d,"ends_at":"2026-01-01T0%d:00:00Z","reason":%q,"by":%q,"credential":%q,"application":%q}`,
 			hashOf(t, caller), hours*3600, hours, reason, by, caller.Kind(), caller.Application)
 	}
 	bot := block(policy.Caller{Account: "1001", Credential: new(policy.CredentialBot)}, "", "127.0.0.1", 2)
-	same(t, "an application without a call", n.why(`"account":"1001"`), explained(bot, "", ""))
-	n.decide(`{"route":"GET /plain","caller":` + bearer + `}`)
+	same(t, "an application without a call", askWhy(n, `"account":"1001"`), explained(bot, "", ""))
+	n.Decide(`{"route":"GET /plain","caller":` + bearer + `}`)
 	app := block(policy.Caller{Account: "1001", Credential: new(policy.CredentialBearer), Application: "7"}, "ticket 4711", "anna", 1)
 	refusal := strings.Replace(refusedBy("blocked", "", "bearer", "", 1, "00:00:00", "3600"), `"application":""`, `"application":"7"`, 1)
-	got := n.why(`"account":"1001"`)
+	got := askWhy(n, `"account":"1001"`)
 	if got != explained(app+","+bot, refusal, "") && got != explained(bot+","+app, refusal, "") { // sorted by hash
 		t.Errorf("after its call: %s", got)
 	}
-	same(t, "the verdict", n.verdict(`"account":"1001"`), `blocked ["bearer tokens of applications","mail"]`)
-	n.limiter.SetPolicy(parsed(t, blockable+"test_mode: true\n"))
-	same(t, "in test mode", n.verdict(`"account":"1002"`), `not_limited []`)
-	n.limiter.SetPolicy(parsed(t, blockable+"switches: {disable_rate_limits: true}\n"))
-	same(t, "without limits", n.verdict(`"account":"1001"`), `not_limited []`)
-	same(t, "its request", strings.HasPrefix(n.decide(`{"route":"GET /plain","caller":`+bearer+`}`), `{"allowed":true`), true)
-	same(t, "an address", n.why(`"ip":"192.0.2.1"`), explained(block(policy.Caller{IP: "192.0.2.1"}, "", "127.0.0.1", 1), "", ""))
+	same(t, "the verdict", verdict(n, `"account":"1001"`), `blocked ["bearer tokens of applications","mail"]`)
+	n.Limiter.SetPolicy(parsed(t, blockable+"test_mode: true\n"))
+	same(t, "in test mode", verdict(n, `"account":"1002"`), `not_limited []`)
+	n.Limiter.SetPolicy(parsed(t, blockable+"switches: {disable_rate_limits: true}\n"))
+	same(t, "without limits", verdict(n, `"account":"1001"`), `not_limited []`)
+	same(t, "its request", strings.HasPrefix(n.Decide(`{"route":"GET /plain","caller":`+bearer+`}`), `{"allowed":true`), true)
+	same(t, "an address", askWhy(n, `"ip":"192.0.2.1"`), explained(block(policy.Caller{IP: "192.0.2.1"}, "", "127.0.0.1", 1), "", ""))
 }
 
 func TestWhyShowsEachReason(t *testing.T) {
 	const account = `"account":"1001"`
 	ask := plainOf("1001", `,"ip":"10.0.3.17"`)
 	t.Run("global", func(t *testing.T) {
-		n := start(t, setup{rules: strings.Replace(blockable, "plain: {limit: 2,", "plain: {limit: 9,", 1)})
-		n.decide("[" + strings.Repeat(ask+",", 4) + ask + "]")
-		same(t, "exhausted, but nothing was refused", n.why(account), explained("", "", ""))
-		n.decide(ask)
-		same(t, "refused", n.why(account), explained("", refusedBy("global", "global", "session", "10.0.3.17", 1, "00:00:00", "0.2"), ""))
+		n := start(t, setup{Rules: strings.Replace(blockable, "plain: {limit: 2,", "plain: {limit: 9,", 1)})
+		n.Decide("[" + strings.Repeat(ask+",", 4) + ask + "]")
+		same(t, "exhausted, but nothing was refused", askWhy(n, account), explained("", "", ""))
+		n.Decide(ask)
+		same(t, "refused", askWhy(n, account), explained("", refusedBy("global", "global", "session", "10.0.3.17", 1, "00:00:00", "0.2"), ""))
 	})
 	t.Run("no identity", func(t *testing.T) {
-		n := start(t, setup{rules: oneBucket + "client_ip: {required: true}\n"})
-		n.decide(plainOf("1001", `,"ip":"unknown"`))
-		n.decide(`{"route":"GET /plain","caller":{}}`) // no operator can ask about this caller
-		same(t, "refused", n.why(account), explained("", refusedBy("no_identity", "", "session", "unknown", 1, "00:00:00", "0"), ""))
+		n := start(t, setup{Rules: oneBucket + "client_ip: {required: true}\n"})
+		n.Decide(plainOf("1001", `,"ip":"unknown"`))
+		n.Decide(`{"route":"GET /plain","caller":{}}`) // no operator can ask about this caller
+		same(t, "refused", askWhy(n, account), explained("", refusedBy("no_identity", "", "session", "unknown", 1, "00:00:00", "0"), ""))
 	})
 	t.Run("full", func(t *testing.T) {
 		n := start(t, smallRoom("refuse", 2))
-		n.decide(plainOf("1", ""))
-		n.decide(ask)
-		same(t, "refused", n.why(account), explained("", refusedBy("full", "global", "session", "10.0.3.17", 1, "00:00:00", "1"), ""))
+		n.Decide(plainOf("1", ""))
+		n.Decide(ask)
+		same(t, "refused", askWhy(n, account), explained("", refusedBy("full", "global", "session", "10.0.3.17", 1, "00:00:00", "1"), ""))
 	})
 	t.Run("unreachable", func(t *testing.T) {
 		virtually(t, func(t *testing.T, w *world) {
-			n := w.widowed(callerAndEmail("deny"))
-			far := n.account("n2")
-			n.decide(plainOf(far, `,"ip":"10.0.3.17"`))
-			same(t, "refused", n.why(`"account":"`+far+`"`),
+			n := w.Widowed(callerAndEmail("deny"))
+			far := n.Account("n2")
+			n.Decide(plainOf(far, `,"ip":"10.0.3.17"`))
+			same(t, "refused", askWhy(n, `"account":"`+far+`"`),
 				explained("", refusedBy("unreachable", "global", "session", "10.0.3.17", 1, "00:00:00", "1"), `"n2"`))
 		})
 	})
 }
 
 func TestWhyKnowsOperations(t *testing.T) {
-	n := start(t, setup{rules: blockable, members: []ring.Member{member("n1", ring.Active)}})
+	n := start(t, setup{Rules: blockable, Members: []ring.Member{member("n1", ring.Active)}})
 	for range 10 {
-		n.send("POST", n.api+"/v1/allowances/greet", `{"subject":{"account":"1001","ip":"192.0.2.1"}}`)
+		n.Send("POST", n.API+"/v1/allowances/greet", `{"subject":{"account":"1001","ip":"192.0.2.1"}}`)
 	}
-	n.send("POST", n.api+"/v1/allowances/greet", `{"action":"peek","subject":{"account":"1001"}}`)
-	same(t, "refused", n.why(`"account":"1001"`), explained("", strings.Replace(refusedBy("bucket", "greet/r", "", "192.0.2.1", 1, "00:00:00", "1"), "GET /plain", "", 1), ""))
+	n.Send("POST", n.API+"/v1/allowances/greet", `{"action":"peek","subject":{"account":"1001"}}`)
+	same(t, "refused", askWhy(n, `"account":"1001"`), explained("", strings.Replace(refusedBy("bucket", "greet/r", "", "192.0.2.1", 1, "00:00:00", "1"), "GET /plain", "", 1), ""))
 }
 
 func TestWhyRefusesBadPersons(t *testing.T) {
-	n := start(t, setup{rules: blockable})
+	n := start(t, setup{Rules: blockable})
 	for _, bad := range []struct{ person, field, detail string }{
 		{``, "account", "missing; give an account, an ip or a caller_hash"},
 		{`"account":"1","ip":"192.0.2.1"`, "ip", "give only one of account, ip and caller_hash"},
@@ -183,6 +183,6 @@ func TestWhyRefusesBadPersons(t *testing.T) {
 		{`"account":true`, "account", "a string is wanted, not a boolean"},
 		{`"acount":"1"`, "acount", "unknown member"},
 	} {
-		same(t, bad.person, n.why(bad.person), `400 {"type":"about:blank","title":"Bad Request","status":400,"detail":"`+bad.detail+`","field":"`+bad.field+`"}`)
+		same(t, bad.person, askWhy(n, bad.person), `400 {"type":"about:blank","title":"Bad Request","status":400,"detail":"`+bad.detail+`","field":"`+bad.field+`"}`)
 	}
 }
