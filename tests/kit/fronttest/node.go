@@ -206,6 +206,7 @@ func (n *Node) Open() {
 	n.awaitOwn()
 }
 
+// Join opens the cluster until the test ends, and does not wait for partitions.
 func (n *Node) Join() {
 	n.T.Helper()
 	n.Cluster.Open(n.Network.Listen(n.Name + ":7947"))
@@ -309,6 +310,7 @@ func asDescribed(t testing.TB, next http.RoundTripper) http.RoundTripper {
 	return &apitest.Transport{Next: next, Document: d, Report: func(err error) { t.Errorf("differs from openapi.yaml: %v", err) }}
 }
 
+// Send sends a request without further headers.
 func (n *Node) Send(method, address, body string) apitest.Reply {
 	n.T.Helper()
 	return n.SendAs(method, address, body)
@@ -330,6 +332,7 @@ func (n *Node) Decide(body string) string {
 	return r.Body
 }
 
+// Dial connects as a client.
 func (n *Node) Dial(address string) *apitest.Conn {
 	n.T.Helper()
 	return n.dialFrom(Caller, address)

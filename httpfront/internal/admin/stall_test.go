@@ -1,4 +1,4 @@
-package httpfront
+package admin_test
 
 import (
 	"fmt"
