@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/cluster/internal/membership"
+	"weir/internal/query"
 	"weir/internal/records/blocks"
 	"weir/rpc"
 )
@@ -89,7 +90,7 @@ func (c *Cluster) spreadBlocks(ctx context.Context, changes ...blocks.Entry) (re
 	members := c.members.Load()
 	for _, p := range members.living() {
 		calls.Go(func() {
-			if c.exchangeBlocksWith(ctx, p, changes) == nil { // package rpc counts errors
+			if c.exchangeBlocksWith(ctx, membership.Patiently(memberPeer{c, p}), changes) == nil { // package rpc counts errors
 				succeeded.Add(1)
 			}
 		})
@@ -99,8 +100,10 @@ func (c *Cluster) spreadBlocks(ctx context.Context, changes ...blocks.Entry) (re
 	return reached, len(members.byName) - reached // failed members count: they may only be cut off, and serve callers
 }
 
+// blocksQuery has encoded blocks. They depend on a clock, so the callers convert them.
+var blocksQuery = query.New("blocks", query.Text, query.Text)
+
 const (
-	subjectBlocks       = "blocks"
 	exchangeBlocksEvery = time.Second
 	retryBlocksAfter    = 10 * time.Millisecond // while a joining node waits for its first blocks
 )
@@ -109,15 +112,9 @@ const _ = uint(rpc.MaxQuery - blocks.MaxText) // compiles only if one query can 
 
 // exchangeBlocksWith sends changes to another member. If the two sets still differ, both nodes
 // exchange the missing entries.
-func (c *Cluster) exchangeBlocksWith(ctx context.Context, p *peer, changes []blocks.Entry) error {
-	return c.exchangeBlocksBy(changes, func(query string) (string, error) {
-		return membership.QueryPatiently(ctx, memberPeer{c, p}, subjectBlocks, query)
-	})
-}
-
-func (c *Cluster) exchangeBlocksBy(changes []blocks.Entry, ask func(query string) (string, error)) error {
+func (c *Cluster) exchangeBlocksWith(ctx context.Context, member query.Sender, changes []blocks.Entry) error {
 	for range 2 {
-		answer, err := ask(c.blocks.Encode(changes, c.clock()))
+		answer, err := blocksQuery.Ask(ctx, member, c.blocks.Encode(changes, c.clock()))
 		if err != nil || answer == "" {
 			return err
 		}
@@ -163,7 +160,8 @@ func (c *Cluster) exchangeBlocks() {
 		}
 		c.blocks.DropExpired(c.clock())
 		if others := c.members.Load().living(); len(others) > 0 {
-			_ = c.exchangeBlocksWith(ctx, others[rand.IntN(len(others))], nil) // package rpc counts errors
+			p := memberPeer{c, others[rand.IntN(len(others))]}
+			_ = c.exchangeBlocksWith(ctx, membership.Patiently(p), nil) // package rpc counts errors
 		}
 	}
 }

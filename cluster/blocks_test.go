@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"weir/cluster/internal/membership"
 )
 
 // blocking returns the blocked callers with their remaining durations in steps of 10 ms, as in
@@ -204,7 +206,8 @@ func TestBlockEndsInTimeOnOtherClocks(t *testing.T) {
 		inTime("after a late message")
 		for i := range 500 { // in a circle
 			from, to := nodes[i%3], nodes[(i+1)%3]
-			if err := from.exchangeBlocksWith(t.Context(), from.members.Load().byName[to.Self()], from.blocks.Entries()); err != nil {
+			peer := memberPeer{from, from.members.Load().byName[to.Self()]}
+			if err := from.exchangeBlocksWith(t.Context(), membership.Patiently(peer), from.blocks.Entries()); err != nil {
 				t.Fatal(err)
 			}
 		}

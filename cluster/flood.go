@@ -6,12 +6,10 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
-	"strconv"
 	"time"
 
-	"github.com/go-json-experiment/json"
-
 	"weir/cluster/internal/holder"
+	"weir/internal/query"
 	"weir/leaky"
 	"weir/shard"
 )
@@ -30,7 +28,8 @@ import (
 // which leaves capacity for slots and shorter limits. A node always stores the copies that others send it. If those
 // fill it, slots and windows of up to an hour may exceed the capacity by a sixteenth.
 
-const subjectDrop = "junk"
+// dropQuery is answered with the number of counters.
+var dropQuery = query.New("junk", query.JSON[drop](), query.Number)
 
 // drop asks all holders to drop disposable counters.
 type drop struct {
@@ -193,15 +192,10 @@ func (c *Cluster) reportDrop(p *holder.Partition, fingerprint uint64) {
 }
 
 func (c *Cluster) dropEverywhere(ctx context.Context, d drop) (counters, unreached int) {
-	text, _ := json.Marshal(d) // it has only numbers and booleans
-	return c.sumOfAll(ctx, subjectDrop, string(text))
+	return sumOfAll(ctx, c, dropQuery, d, c.answerDrop)
 }
 
-func (c *Cluster) answerDrop(_ context.Context, text string) (string, error) {
-	var d drop
-	if err := json.Unmarshal([]byte(text), &d); err != nil {
-		return "", err
-	}
+func (c *Cluster) answerDrop(_ context.Context, d drop) (int, error) {
 	wasCrowded := c.config.Room.Crowded()
 	at, total, out := c.clock(), 0, newOutput()
 	for i := range c.partitions {
@@ -237,5 +231,5 @@ func (c *Cluster) answerDrop(_ context.Context, text string) (string, error) {
 		c.stats.Dropped.Add(int64(total))
 		c.flooded.CompareAndSwap(false, wasCrowded && total > 0)
 	}
-	return strconv.Itoa(total), nil
+	return total, nil
 }

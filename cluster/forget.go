@@ -3,10 +3,12 @@ package cluster
 import (
 	"context"
 
+	"weir/internal/query"
 	"weir/ring"
 )
 
-const subjectForget = "forget"
+// forgetQuery has the name of a member. The answer is forgotten, or empty.
+var forgetQuery = query.New("forget", query.Text, query.Text)
 
 // Forget removes a failed or awaited member from the lists of all members, and reports whether any of them had
 // it. unreached is the number of living members that did not answer.
@@ -14,8 +16,7 @@ func (c *Cluster) Forget(ctx context.Context, name string) (found bool, unreache
 	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
 	found = c.forget(name)
-	others := len(c.members.Load().living())
-	answers := c.QueryAll(ctx, subjectForget, name)
+	answers, silent := forgetQuery.AskAll(ctx, c, name)
 	for _, answer := range answers {
 		found = found || answer == forgotten
 	}
@@ -24,7 +25,7 @@ func (c *Cluster) Forget(ctx context.Context, name string) (found bool, unreache
 		m, listed := v.Member(name)
 		return !listed || m.State != ring.Failed
 	})
-	return found, max(0, others-len(answers))
+	return found, len(silent)
 }
 
 func (c *Cluster) forget(name string) (found bool) {

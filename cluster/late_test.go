@@ -61,7 +61,7 @@ func TestLateReplyIsAwaited(t *testing.T) {
 			same(t, "time of it", time.Since(began), late)
 		}
 		hold(204 * time.Millisecond)
-		_, err := nodes[0].Query(t.Context(), "n2", subjectStatus, clockOnly)
+		_, err := statusQuery.Ask(t.Context(), nodes[0].SenderTo("n2"), clockOnly)
 		same(t, "error of a query", err, nil)
 		same(t, "taken over", takenOver(nodes), 0)
 	})

@@ -5,11 +5,13 @@ import (
 	"time"
 
 	"weir/cluster/internal/pieces"
+	"weir/internal/query"
 	"weir/rpc"
 )
 
-// What the packages under internal/ show to other nodes.
+// What this package and those under internal/ show to other nodes.
 const (
+	subjectStatus = "status"
 	subjectPush   = "records.push"
 	subjectPull   = "records.pull"
 	subjectBackup = "archive"
@@ -31,6 +33,6 @@ var errBackupQuery = &rpc.Error{Code: rpc.CodeInvalid, Text: "malformed query ab
 func changeLogOf(path string) string { return path + ".changes" }
 
 // askInPieces sends a long query to a handler.
-func askInPieces(ctx context.Context, handle QueryHandler, query []byte) ([]byte, error) {
-	return pieces.Ask(func(piece string) (string, error) { return handle(ctx, piece) }, query)
+func askInPieces(ctx context.Context, handle query.Handler, question []byte) ([]byte, error) {
+	return pieces.Ask(func(piece string) (string, error) { return handle(ctx, piece) }, question)
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/internal/calendar"
+	"weir/internal/query"
 	"weir/policy"
 	"weir/ring"
 	"weir/rpc"
@@ -16,10 +17,23 @@ import (
 // Nodes must agree on the edits of calendars, because these name the counters of running periods, see
 // [calendar.Book]. A node asks the others before it decides by a new policy, and tells them of an edit
 // at once. Nodes that have missed each other find out by comparing digests.
-const (
-	subjectCalendars = "calendars"        // the query is a book, and the answer is the merged book
-	subjectDigest    = "calendars-digest" // the answer is the digest of the book
+var (
+	calendarsQuery = query.New("calendars", bookCodec, bookCodec)          // the answer is the merged book
+	digestQuery    = query.New("calendars-digest", query.Text, query.Text) // the answer is the digest of the book
+)
 
+var bookCodec = query.Codec[calendar.Book]{
+	Encode: func(book calendar.Book) (string, error) { return book.Encode(), nil },
+	Decode: func(text string) (calendar.Book, error) {
+		book, err := calendar.DecodeBook(text)
+		if err != nil {
+			return nil, &rpc.Error{Code: rpc.CodeInvalid, Text: err.Error()}
+		}
+		return book, nil
+	},
+}
+
+const (
 	calendarsTimeout = time.Second
 	learnAttempts    = 3
 )
@@ -27,8 +41,8 @@ const (
 // ServeCalendars makes the cluster answer other nodes' queries about calendars. Call it before the
 // cluster is opened.
 func (e *Engine) ServeCalendars() {
-	e.Cluster.HandleQueries(subjectCalendars, e.answerCalendars)
-	e.Cluster.HandleQueries(subjectDigest, func(context.Context, string) (string, error) { return e.InForce().digest(), nil })
+	calendarsQuery.Handle(e.Cluster, e.answerCalendars)
+	digestQuery.Handle(e.Cluster, func(context.Context, string) (string, error) { return e.InForce().digest(), nil })
 }
 
 func (f *InForce) digest() string {
@@ -36,13 +50,9 @@ func (f *InForce) digest() string {
 	return string(sum[:16])
 }
 
-func (e *Engine) answerCalendars(_ context.Context, text string) (string, error) {
-	book, err := calendar.DecodeBook(text)
-	if err != nil {
-		return "", &rpc.Error{Code: rpc.CodeInvalid, Text: err.Error()}
-	}
+func (e *Engine) answerCalendars(_ context.Context, book calendar.Book) (calendar.Book, error) {
 	e.change(false, func(p *policy.Policy) *policy.Policy { return p.WithCalendars(p.Calendars().Merge(book, e.Now())) })
-	return e.InForce().book, nil
+	return e.InForce().Calendars(), nil
 }
 
 // LearnCalendars asks the other nodes how calendars were edited, and makes the edits that this node's
@@ -88,7 +98,8 @@ func (e *Engine) digestsDiffer(ctx context.Context, f *InForce) bool {
 	ctx, cancel := context.WithTimeout(ctx, calendarsTimeout)
 	defer cancel()
 	own := f.digest()
-	for _, digest := range e.Cluster.QueryAll(ctx, subjectDigest, "") {
+	digests, _ := digestQuery.AskAll(ctx, e.Cluster, "")
+	for _, digest := range digests {
 		if digest != own {
 			return true
 		}
@@ -114,14 +125,12 @@ type peerCalendars struct {
 func (e *Engine) exchangeCalendars(ctx context.Context) (peers peerCalendars) {
 	ctx, cancel := context.WithTimeout(ctx, calendarsTimeout)
 	defer cancel()
-	answered := make(map[string]bool)
-	for name, text := range e.Cluster.QueryAll(ctx, subjectCalendars, e.InForce().book) {
-		if book, err := calendar.DecodeBook(text); err == nil {
-			peers.books = append(peers.books, book)
-			answered[name] = true
-		}
-	}
-	peers.complete = !slices.ContainsFunc(e.dissenters(), func(m ring.Member) bool { return !answered[m.Name] })
+	books, _ := calendarsQuery.AskAll(ctx, e.Cluster, e.InForce().Calendars())
+	peers.books = slices.Collect(maps.Values(books))
+	peers.complete = !slices.ContainsFunc(e.dissenters(), func(m ring.Member) bool {
+		_, hasAnswered := books[m.Name]
+		return !hasAnswered
+	})
 	return peers
 }
 

@@ -5,25 +5,26 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"slices"
-	"strconv"
 	"sync"
 
 	"weir/internal/fair"
+	"weir/internal/query"
 	"weir/internal/records"
 	"weir/internal/records/names"
 	"weir/internal/timing"
 	"weir/leaky"
 	"weir/policy"
-	"weir/ring"
 	"weir/rpc"
 )
 
 // A holder that drops a count knows only its fingerprint. It looks that up among the recorded names, and has the other
 // members look it up among their waiting ones. Whoever finds a name records a gap.
-const (
-	subjectDropped = "names.dropped" // the query has fingerprints, as big-endian numbers in base64
-	subjectSettle  = "names.settle"  // the answer is the number of drops that the member has yet to look up
+var (
+	droppedQuery = query.New("names.dropped", query.Codec[[]uint64]{Encode: encodeFingerprints, Decode: decodeFingerprints}, query.Text)
+	settleQuery  = query.New("names.settle", query.Text, query.Number) // the answer is the number of drops that are yet to be looked up
+)
 
+const (
 	dropsInQuery = 1 << 16
 	maxDrops     = 1 << 20
 )
@@ -104,25 +105,33 @@ func (e *Engine) lookUpDrops(ctx context.Context) (pending int) {
 func (e *Engine) spreadDrops(ctx context.Context, dropped []uint64) bool {
 	allAnswered := true
 	for part := range slices.Chunk(dropped, dropsInQuery) {
-		var data []byte
-		for _, fingerprint := range part {
-			data = binary.BigEndian.AppendUint64(data, fingerprint)
-		}
-		_, silent := e.sumOfOthers(ctx, subjectDropped, base64.StdEncoding.EncodeToString(data))
-		allAnswered = allAnswered && silent == 0
+		_, silent := askAll(ctx, e, droppedQuery, part)
+		allAnswered = allAnswered && len(silent) == 0
 	}
 	return allAnswered
 }
 
-func (e *Engine) answerDropped(_ context.Context, text string) (string, error) {
+// encodeFingerprints writes big-endian numbers in base64.
+func encodeFingerprints(fingerprints []uint64) (string, error) {
+	var data []byte
+	for _, fingerprint := range fingerprints {
+		data = binary.BigEndian.AppendUint64(data, fingerprint)
+	}
+	return base64.StdEncoding.EncodeToString(data), nil
+}
+
+func decodeFingerprints(text string) (fingerprints []uint64, _ error) {
 	data, err := base64.StdEncoding.DecodeString(text)
 	if err != nil || len(data)%8 != 0 {
-		return "", &rpc.Error{Code: rpc.CodeInvalid, Text: "malformed fingerprints"}
+		return nil, &rpc.Error{Code: rpc.CodeInvalid, Text: "malformed fingerprints"}
 	}
-	var dropped []uint64
 	for number := range slices.Chunk(data, 8) {
-		dropped = append(dropped, binary.BigEndian.Uint64(number))
+		fingerprints = append(fingerprints, binary.BigEndian.Uint64(number))
 	}
+	return fingerprints, nil
+}
+
+func (e *Engine) answerDropped(_ context.Context, dropped []uint64) (string, error) {
 	e.noteGapsOfWaiting(dropped)
 	return "", nil
 }
@@ -150,20 +159,23 @@ func (e *Engine) noteGapIfAmong(dropped []uint64, n names.Name) {
 }
 
 // settleDrops has all members look up their drops. It returns how many are still pending, and how many members did not answer.
-func (e *Engine) settleDrops(ctx context.Context) (pending, silent int) {
-	pending, silent = e.sumOfOthers(ctx, subjectSettle, "")
-	return pending + e.lookUpDrops(ctx), silent
+func (e *Engine) settleDrops(ctx context.Context) (pending, unreached int) {
+	answers, silent := askAll(ctx, e, settleQuery, "")
+	for _, n := range answers {
+		pending += n
+	}
+	return pending + e.lookUpDrops(ctx), len(silent)
 }
 
-func (e *Engine) answerSettle(ctx context.Context, _ string) (string, error) {
+func (e *Engine) answerSettle(ctx context.Context, _ string) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, e.Cluster.QueryTimeout()/2) // so that the answer arrives
 	defer cancel()
-	return strconv.Itoa(e.lookUpDrops(ctx)), nil
+	return e.lookUpDrops(ctx), nil
 }
 
 // DropsBacklog returns the one of [Engine.Backlogs] that leaves gaps.
 func (e *Engine) DropsBacklog() records.Backlog {
-	return records.Backlog{Subject: subjectSettle, Answer: e.answerSettle}
+	return records.Backlog{Query: settleQuery, Answer: e.answerSettle}
 }
 
 // LearnGaps brings the gaps of the counts that were dropped a moment ago to this node. Gaps lie among the names, and a
@@ -176,21 +188,9 @@ func (e *Engine) LearnGaps(ctx context.Context) records.Gathered {
 	return records.Gathered{Pending: e.gather(ctx, e.Cluster.QueryTimeout(), e.DropsBacklog()).Pending}
 }
 
-// sumOfOthers sends a query to the other living members, and adds up their answers. silent is the number of those that
-// did not answer.
-func (e *Engine) sumOfOthers(ctx context.Context, subject, text string) (sum, silent int) {
+// askAll asks the other living members, and waits as long as a query may take.
+func askAll[Q, A any](ctx context.Context, e *Engine, q query.Query[Q, A], question Q) (answers map[string]A, silent []string) {
 	ctx, cancel := context.WithTimeout(ctx, e.Cluster.QueryTimeout())
 	defer cancel()
-	answers := e.Cluster.QueryAll(ctx, subject, text)
-	for _, answer := range answers {
-		n, _ := strconv.Atoi(answer)
-		sum += n
-	}
-	for _, m := range e.Cluster.View().Members() {
-		_, hasAnswered := answers[m.Name]
-		if m.Name != e.Cluster.Self() && m.State != ring.Failed && !hasAnswered {
-			silent++
-		}
-	}
-	return sum, silent
+	return q.AskAll(ctx, e.Cluster, question)
 }

@@ -151,7 +151,7 @@ func (e *Engine) removeNames(ctx context.Context, who asker, keys []string) erro
 		}
 		keys = keys[removalPart:]
 		if !e.isUnsettled() {
-			e.sumOfOthers(ctx, subjectAdmit, "")
+			askAll(ctx, e, admitQuery, "")
 			e.admitNames(ctx, e.waiting.list())
 		} else if who == byNode {
 			return errUnsettled

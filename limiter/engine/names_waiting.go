@@ -4,22 +4,20 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"weir/internal/memory"
+	"weir/internal/query"
 	"weir/internal/records"
 	"weir/internal/records/names"
 	"weir/policy"
 )
 
-const (
-	subjectAdmit = "names.admit" // the answer is the number of names that still wait
+var admitQuery = query.New("names.admit", query.Text, query.Number) // the answer is the number of names that still wait
 
-	patience = 30 * time.Second // for a request to be refunded, or a sweep to free capacity; a doubt starts it anew
-)
+const patience = 30 * time.Second // for a request to be refunded, or a sweep to free capacity; a doubt starts it anew
 
 // cause says why a name waits.
 type cause uint8
@@ -227,14 +225,14 @@ func (r *Reader) hasRecordFor(b *policy.Bucket, n names.Name) bool {
 
 // Backlogs returns what members must finish before their records have all names and gaps.
 func (e *Engine) Backlogs() []records.Backlog {
-	return []records.Backlog{{Subject: subjectAdmit, Answer: e.answerAdmit}, e.DropsBacklog()}
+	return []records.Backlog{{Query: admitQuery, Answer: e.answerAdmit}, e.DropsBacklog()}
 }
 
-func (e *Engine) answerAdmit(ctx context.Context, text string) (string, error) {
+func (e *Engine) answerAdmit(ctx context.Context, text string) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, e.Cluster.QueryTimeout()/2) // so that the answer arrives
 	defer cancel()
 	age, _ := time.ParseDuration(text) // an empty text means all names
 	began := time.Now().Add(-age)
 	list := slices.DeleteFunc(e.waiting.list(), func(w *waitingName) bool { return w.cause == isNew && w.since.After(began) })
-	return strconv.Itoa(e.admitNames(ctx, list)), nil
+	return e.admitNames(ctx, list), nil
 }

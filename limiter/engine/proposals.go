@@ -7,14 +7,15 @@ import (
 	"time"
 
 	"weir/cluster/txn"
+	"weir/internal/query"
 	"weir/internal/records/names"
 	"weir/leaky"
 	"weir/rpc"
 )
 
-// subjectPropose is the query by which nodes agree on a customer's period, see limiter/periods.go. The query and
-// its answer are lists of proposals.
-const subjectPropose = "names.propose"
+// With proposeQuery nodes agree on a customer's period, see limiter/periods.go. The question and the answer are lists of
+// proposals. They stay texts, so that a decision need not decode an answer that equals its question.
+var proposeQuery = query.New("names.propose", query.Text, query.Text)
 
 // Proposal is a name for a new period.
 type Proposal struct {
@@ -24,10 +25,10 @@ type Proposal struct {
 
 // ServeNames makes the cluster answer other nodes' queries about names. Call it before the cluster is opened.
 func (e *Engine) ServeNames() {
-	e.Cluster.HandleQueries(subjectAdmit, e.answerAdmit)
-	e.Cluster.HandleQueries(subjectDropped, e.answerDropped)
-	e.Cluster.HandleQueries(subjectSettle, e.answerSettle)
-	e.Cluster.HandleQueries(subjectPropose, func(ctx context.Context, text string) (string, error) {
+	admitQuery.Handle(e.Cluster, e.answerAdmit)
+	droppedQuery.Handle(e.Cluster, e.answerDropped)
+	settleQuery.Handle(e.Cluster, e.answerSettle)
+	proposeQuery.Handle(e.Cluster, func(ctx context.Context, text string) (string, error) {
 		list, ok := decodeProposals(text)
 		if !ok {
 			return "", &rpc.Error{Code: rpc.CodeInvalid, Text: "malformed proposals"}
@@ -85,7 +86,7 @@ func (e *Engine) askOwner(ctx context.Context, owner string, list []Proposal) bo
 		return false
 	}
 	text := encodeProposals(list)
-	answer, err := e.Cluster.Query(ctx, owner, subjectPropose, text)
+	answer, err := proposeQuery.Ask(ctx, e.Cluster.SenderTo(owner), text)
 	if err != nil {
 		return false
 	}

@@ -12,6 +12,7 @@ import (
 	"weir/cluster/internal/merge"
 	"weir/cluster/internal/pieces"
 	"weir/cluster/internal/recordsync"
+	"weir/internal/query"
 	"weir/internal/records"
 	"weir/internal/records/blocks"
 	"weir/internal/storage/backupfile"
@@ -55,8 +56,8 @@ func (noLimiter) CheckNote(context.Context, string) []string                  { 
 func (noLimiter) MergeNote(string) string                                     { return "" }
 func (noLimiter) JoinCounters(context.Context, string) (int, []string, error) { return 0, nil, nil }
 
-// subjectMergeNote is the query for [Limiter.MergeNote].
-const subjectMergeNote = "restore.merge-note"
+// mergeNoteQuery calls [Limiter.MergeNote].
+var mergeNoteQuery = query.New("restore.merge-note", query.Text, query.Text)
 
 // Service is one node's part in backups. It is safe for concurrent use: only restoring changes once the cluster is open.
 type Service struct {
@@ -75,10 +76,10 @@ func New(local membership.Local, members membership.Members, node Node, records 
 	a := &Service{local: local, members: members, node: node, records: records, limiter: noLimiter{}}
 	a.saver = &saver{save: a.saveRestored}
 	partitions := &pieces.Server{Handle: a.answerPartition, MaxText: queryHead + backupfile.MaxFrame}
-	members.Handle(subjectPartition, partitions.Answer)
-	members.Handle(subjectRestoring, a.answerRestoring)
-	members.Handle(subjectSave, a.saver.answer)
-	members.Handle(subjectMergeNote, func(_ context.Context, note string) (string, error) { return a.limiter.MergeNote(note), nil })
+	partitionQuery.Handle(members, partitions.Answer)
+	restoringQuery.Handle(members, a.answerRestoring)
+	saveQuery.Handle(members, a.saver.answer)
+	mergeNoteQuery.Handle(members, func(_ context.Context, note string) (string, error) { return a.limiter.MergeNote(note), nil })
 	return a
 }
 

@@ -13,11 +13,13 @@ import (
 	"weir/cluster/internal/merge"
 	"weir/cluster/internal/pieces"
 	"weir/cluster/snapshot"
+	"weir/internal/query"
 	"weir/ring"
 	"weir/rpc"
 )
 
-const subjectPartition = "archive"
+// partitionQuery carries the messages of package pieces.
+var partitionQuery = query.New("archive", query.Text, query.Text)
 
 // A query about a partition is one of these bytes and a partition. An empty answer means that the member does not
 // hold the partition.
@@ -39,8 +41,8 @@ const (
 // askHolder sends a query about a partition to the members until one has an answer. If none has, it returns nil, and
 // an error if one has rejected the query. Asking again would not help then.
 func (a *Service) askHolder(ctx context.Context, op byte, partition uint32, frame []byte) ([]byte, error) {
-	query := append(binary.BigEndian.AppendUint32([]byte{op}, partition), frame...)
-	answer, err := a.answerPartition(ctx, query)
+	question := append(binary.BigEndian.AppendUint32([]byte{op}, partition), frame...)
+	answer, err := a.answerPartition(ctx, question)
 	if len(answer) > 0 {
 		return answer, nil
 	}
@@ -60,10 +62,11 @@ func (a *Service) askHolder(ctx context.Context, op byte, partition uint32, fram
 		if !p.Greeted() || p.Silent() {
 			continue
 		}
-		ask := func(piece string) (string, error) { // a piece must not be repeated
-			return p.QueryWithin(ctx, membership.Patience, subjectPartition, piece)
+		once := func(ctx context.Context, subject, piece string) (string, error) { // a piece must not be repeated
+			return p.QueryWithin(ctx, membership.Patience, subject, piece)
 		}
-		answer, err := pieces.Ask(ask, query) // package rpc counts errors
+		ask := func(piece string) (string, error) { return partitionQuery.Ask(ctx, once, piece) }
+		answer, err := pieces.Ask(ask, question) // package rpc counts errors
 		if len(answer) > 0 {
 			return answer, nil
 		}
@@ -81,18 +84,18 @@ func rejected(err error) (reason string, ok bool) {
 	return failure.Text, true
 }
 
-func (a *Service) answerPartition(ctx context.Context, query []byte) ([]byte, error) {
-	if len(query) < queryHead || binary.BigEndian.Uint32(query[1:]) >= ring.Partitions {
+func (a *Service) answerPartition(ctx context.Context, question []byte) ([]byte, error) {
+	if len(question) < queryHead || binary.BigEndian.Uint32(question[1:]) >= ring.Partitions {
 		return nil, errQuery
 	}
-	switch op, partition := query[0], binary.BigEndian.Uint32(query[1:]); op {
+	switch op, partition := question[0], binary.BigEndian.Uint32(question[1:]); op {
 	case opRead, opReadReplica:
 		return a.frameOf(partition, op == opReadReplica), nil
 	case opCompare, opMerge:
 		if !a.node.Holds(partition) { // which saves decoding
 			return nil, nil
 		}
-		r, err := decodePartition(query[queryHead:], a.local.LoadingClock())
+		r, err := decodePartition(question[queryHead:], a.local.LoadingClock())
 		if err != nil {
 			return nil, &rpc.Error{Code: rpc.CodeInvalid, Text: "cannot decode the partition: " + err.Error()}
 		}

@@ -153,7 +153,7 @@ func (r *restoreRun) restoreText(ctx context.Context, frame []byte) error {
 	r.limiter.MergeNote(r.note)
 	for _, p := range membership.Living(r.members) {
 		if p.Greeted() {
-			_, _ = membership.QueryPatiently(ctx, p, subjectMergeNote, r.note) // save repeats it, and reports errors
+			_, _ = mergeNoteQuery.Ask(ctx, membership.Patiently(p), r.note) // save repeats it, and reports errors
 		}
 	}
 	return nil

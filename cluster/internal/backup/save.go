@@ -13,15 +13,16 @@ import (
 
 	"weir/cluster/internal/membership"
 	"weir/cluster/internal/recordsync"
+	"weir/internal/query"
 	"weir/rpc"
 )
 
-// A restore ends when every member has written it to its disk. The query is the ID of the restore, a space and the
+// A restore ends when every member has written it to its disk. The question is the ID of the restore, a space and the
 // backup's note. The answer is empty after success, saveBusy if the member needs more time, or else a problem.
-const (
-	subjectSave = "restore.save"
-	saveBusy    = "busy"
+var saveQuery = query.New("restore.save", query.Text, query.Text)
 
+const (
+	saveBusy     = "busy"
 	savePatience = 45 * time.Second
 )
 
@@ -30,7 +31,7 @@ func (r *restoreRun) save(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, savePatience)
 	defer cancel()
 	r.records.PushNotes(ctx)
-	query := rand.Text() + " " + r.note
+	question := rand.Text() + " " + r.note
 	var mu sync.Mutex
 	var problems []string
 	await := func(member string, ask func() (string, error)) {
@@ -53,17 +54,17 @@ func (r *restoreRun) save(ctx context.Context) {
 	for _, p := range membership.Living(r.members) {
 		if p.Greeted() {
 			calls.Go(func() {
-				await(p.Node().Name, func() (string, error) { return membership.QueryPatiently(ctx, p, subjectSave, query) })
+				await(p.Node().Name, func() (string, error) { return saveQuery.Ask(ctx, membership.Patiently(p), question) })
 			})
 		}
 	}
-	await(r.local.Self.Name, func() (string, error) { return r.saver.answer(ctx, query) })
+	await(r.local.Self.Name, func() (string, error) { return r.saver.answer(ctx, question) })
 	calls.Wait()
 	slices.Sort(problems)
 	r.report.Incomplete = append(r.report.Incomplete, problems...)
 }
 
-// saver answers queries about subjectSave. It runs one save at a time, which may outlast several queries.
+// saver answers saveQuery. It runs one save at a time, which may outlast several queries.
 type saver struct {
 	save func(note string) error
 
@@ -77,8 +78,8 @@ type saving struct {
 	err     error // once done is closed
 }
 
-func (s *saver) answer(ctx context.Context, query string) (string, error) {
-	restore, note, _ := strings.Cut(query, " ")
+func (s *saver) answer(ctx context.Context, question string) (string, error) {
+	restore, note, _ := strings.Cut(question, " ")
 	run := s.begin(restore, note)
 	select {
 	case <-run.done:

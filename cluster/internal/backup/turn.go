@@ -6,14 +6,16 @@ import (
 	"time"
 
 	"weir/cluster/internal/membership"
+	"weir/internal/query"
 	"weir/internal/storage/backupfile"
 )
 
 // One restore runs at a time, because two could both move a count: see [Limiter.JoinCounters]. A node first notes its
 // own restore, and then asks the others. So at least one of two nodes sees the other, and a crash leaves no lock behind.
+var restoringQuery = query.New("restore.running", query.Text, query.Text) // the answer is isRestoring, or empty
+
 const (
-	subjectRestoring = "restore.running" // the answer is isRestoring, or empty
-	isRestoring      = "yes"
+	isRestoring = "yes"
 
 	// yieldPatience is how long a node waits for another one, which may have begun at the same moment, to give up.
 	yieldPatience = time.Second
@@ -53,7 +55,7 @@ func (a *Service) checkIdle(ctx context.Context, p membership.Peer) error {
 	name := p.Node().Name
 	deadline := time.Now().Add(yieldPatience)
 	for {
-		answer, err := membership.QueryPatiently(ctx, p, subjectRestoring, "")
+		answer, err := restoringQuery.Ask(ctx, membership.Patiently(p), "")
 		switch {
 		case err != nil && p.Silent(): // a restore works without a dead node
 			return nil

@@ -39,8 +39,8 @@ type Witness struct {
 	members Members
 }
 
-// Ask repeats a query until the member answers, for up to [timing.Evidence].
-func (w *Witness) Ask(ctx context.Context, subject, text string) (string, error) {
+// Send is a [weir/internal/query.Sender]. It repeats a query until the member answers, for up to [timing.Evidence].
+func (w *Witness) Send(ctx context.Context, subject, text string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, timing.Evidence)
 	defer cancel()
 	for {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/query"
 	"weir/rpc"
 )
 
@@ -16,8 +17,7 @@ type Members interface {
 	Peers() []Peer
 	// AwaitGreetings waits a moment for the handshakes of new ones.
 	AwaitGreetings(ctx context.Context)
-	// Handle answers their queries about a subject. Call it before the cluster opens.
-	Handle(subject string, answer func(ctx context.Context, text string) (string, error))
+	query.Server
 }
 
 // Peer is the connection to one run of a member. Peers can be compared.
@@ -46,11 +46,13 @@ func Named(m Members, name string) Peer {
 // Patience is how long work in the background waits for the answer of a peer that is only slow.
 const Patience = 4 * time.Second
 
-// QueryPatiently repeats a query that has timed out with more time, unless the peer is silent.
-func QueryPatiently(ctx context.Context, p Peer, subject, text string) (string, error) {
-	answer, err := p.Query(ctx, subject, text) // package rpc counts errors
-	if rpc.CodeOf(err) != rpc.CodeTimeout || ctx.Err() != nil || p.Silent() {
-		return answer, err
+// Patiently sends queries to a peer. It repeats one that has timed out with more time, unless the peer is silent.
+func Patiently(p Peer) query.Sender {
+	return func(ctx context.Context, subject, text string) (string, error) {
+		answer, err := p.Query(ctx, subject, text) // package rpc counts errors
+		if rpc.CodeOf(err) != rpc.CodeTimeout || ctx.Err() != nil || p.Silent() {
+			return answer, err
+		}
+		return p.QueryWithin(ctx, Patience, subject, text)
 	}
-	return p.QueryWithin(ctx, Patience, subject, text)
 }

@@ -15,15 +15,16 @@ import (
 	"time"
 
 	"weir/cluster/internal/membership"
+	"weir/internal/query"
 	"weir/internal/records"
 	"weir/internal/records/recordfile"
 	"weir/rpc"
 )
 
-const (
-	subjectPush  = "records.push"
-	subjectPull  = "records.pull"
-	subjectFlush = "records.flush"
+var (
+	pushQuery  = query.New("records.push", query.Text, query.Text)
+	pullQuery  = query.New("records.pull", query.Text, query.Text)
+	flushQuery = query.New("records.flush", query.Text, query.Text)
 )
 
 const _ = uint(rpc.MaxQuery - records.MaxMessage - rpc.MaxName - 2) // compiles only if a query can carry any message
@@ -70,9 +71,9 @@ func New(local membership.Local, members membership.Members, expectsOthers func(
 		set: records.New(local.Wall, local.Origin.HashKey), noted: make(chan struct{}, 1), keepsFile: make(map[membership.Peer]bool),
 	}
 	s.set.SetMembers(s)
-	members.Handle(subjectPush, s.answerPush)
-	members.Handle(subjectPull, s.answerPull)
-	members.Handle(subjectFlush, s.answerFlush)
+	pushQuery.Handle(members, s.answerPush)
+	pullQuery.Handle(members, s.answerPull)
+	flushQuery.Handle(members, s.answerFlush)
 	return s
 }
 

@@ -2,18 +2,20 @@ package admin
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
 	"weir/httpfront/activity"
 	"weir/httpfront/adminapi"
 	"weir/httpfront/internal/server"
+	"weir/internal/query"
 	"weir/limiter"
-	"weir/ring"
 )
 
-// activitySubject is the subject of queries between nodes for their history.
-const activitySubject = "activity"
+// activityQuery asks a node for its history. The recorder writes and reads the texts.
+var activityQuery = query.New("activity", query.Text, query.Text)
 
 func (a *Admin) answerActivity(_ context.Context, request string) (string, error) {
 	a.Activity.Update()
@@ -42,20 +44,16 @@ func (a *Admin) WatchActivity(ctx context.Context) {
 // that have answered, and of those that have not.
 func (a *Admin) fetchActivity(ctx context.Context) (answered, missing []string) {
 	a.Activity.Update()
-	replies := a.Cluster.QueryAll(ctx, activitySubject, a.Activity.Request())
-	for _, m := range a.Cluster.View().Members() {
-		if m.Name == a.Cluster.Self() || m.State == ring.Failed {
-			continue
-		}
-		if reply, ok := replies[m.Name]; !ok {
-			missing = append(missing, m.Name)
-		} else if err := a.Activity.Merge(m.Name, reply); err != nil {
-			a.Log.Warn("the status page lacks the history of a node; run the same version on all nodes", "node", m.Name, "error", err)
-			missing = append(missing, m.Name)
+	replies, missing := activityQuery.AskAll(ctx, a.Cluster, a.Activity.Request())
+	for _, name := range slices.Sorted(maps.Keys(replies)) {
+		if err := a.Activity.Merge(name, replies[name]); err != nil {
+			a.Log.Warn("the status page lacks the history of a node; run the same version on all nodes", "node", name, "error", err)
+			missing = append(missing, name)
 		} else {
-			answered = append(answered, m.Name)
+			answered = append(answered, name)
 		}
 	}
+	slices.Sort(missing)
 	return answered, missing
 }
 

@@ -141,7 +141,7 @@ func TestActivityWithErrorsOfMembers(t *testing.T) {
 		n2 := w.NewFront(two)
 		n2.Cluster.HandleQueries("activity", func(context.Context, string) (string, error) { return "", errors.New("unknown") })
 		n2.Join()
-		if answers := n2.Cluster.QueryAll(t.Context(), "activity", "x"); len(answers) != 0 {
+		if answers, _ := n2.Cluster.QueryAll(t.Context(), "activity", "x"); len(answers) != 0 {
 			t.Errorf("%v", answers)
 		}
 		_, _, all := lately(n1)

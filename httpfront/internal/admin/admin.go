@@ -72,9 +72,9 @@ func New(config Config) *Admin {
 	})
 	a.startPolicyAge()
 	a.Limiter.Observe(a.Activity)
-	a.Cluster.HandleQueries(activitySubject, a.answerActivity)
-	a.Cluster.HandleQueries(refusalsSubject, a.answerRefusals)
-	a.Cluster.HandleQueries(searchSubject, a.answerSearch)
+	activityQuery.Handle(a.Cluster, a.answerActivity)
+	refusalsQuery.Handle(a.Cluster, a.answerRefusals)
+	searchQuery.Handle(a.Cluster, a.answerSearch)
 	return a
 }
 

@@ -2,19 +2,19 @@ package admin
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"time"
 
-	"github.com/go-json-experiment/json"
-
 	"weir/internal/overview"
+	"weir/internal/query"
 	"weir/ring"
 )
 
 // A node knows when it has reloaded its policy. But a policy can also change by a restart, and a restart need not change
 // it. So a node asks the others once, when it has joined. No disk has the answer.
 
-// policyAgeSubject is the subject of that query.
-const policyAgeSubject = "policy age"
+var policyAgeQuery = query.New("policy age", query.Text, query.JSON[policyAge]())
 
 // policyAge says since when the policy with a hash is in force.
 type policyAge struct {
@@ -24,10 +24,7 @@ type policyAge struct {
 
 func (a *Admin) startPolicyAge() {
 	a.firstPolicy.Store(&policyAge{a.Limiter.Policy().Hash(), overview.PolicyAge{Since: a.Now().UTC()}})
-	a.Cluster.HandleQueries(policyAgeSubject, func(context.Context, string) (string, error) {
-		text, err := json.Marshal(a.policyAge())
-		return string(text), err
-	})
+	policyAgeQuery.Handle(a.Cluster, func(context.Context, string) (policyAge, error) { return *a.policyAge(), nil })
 }
 
 // policyAge returns the age of the policy in force.
@@ -46,14 +43,8 @@ func (a *Admin) learnPolicyAge(ctx context.Context) {
 	a.Cluster.AwaitGreetings(ctx)
 	ctx, cancel := context.WithTimeout(ctx, a.Cluster.QueryTimeout())
 	defer cancel()
-	var others []policyAge
-	for _, text := range a.Cluster.QueryAll(ctx, policyAgeSubject, "") {
-		var other policyAge
-		if json.Unmarshal([]byte(text), &other) == nil {
-			others = append(others, other)
-		}
-	}
-	a.firstPolicy.Store(new(a.firstPolicy.Load().among(others)))
+	others, _ := policyAgeQuery.AskAll(ctx, a.Cluster, "")
+	a.firstPolicy.Store(new(a.firstPolicy.Load().among(slices.Collect(maps.Values(others)))))
 }
 
 // among returns the age of a starting node's policy: that of the member that has had it longest. If the members have

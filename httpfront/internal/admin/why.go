@@ -12,10 +12,12 @@ import (
 
 	"github.com/go-json-experiment/json"
 
+	"weir/cluster"
 	"weir/httpfront/adminapi"
 	"weir/httpfront/internal/server"
 	"weir/internal/clientip"
 	"weir/internal/english"
+	"weir/internal/query"
 	"weir/leaky"
 	"weir/limiter"
 	"weir/limiter/customers"
@@ -23,32 +25,25 @@ import (
 	"weir/policy/fastjson"
 )
 
-const (
-	// refusalsSubject is the subject of queries between nodes for their latest refusals. The text is the
-	// hash of a caller or an owner.
-	refusalsSubject = "refusals"
-	// searchSubject is the same for a [limiter.Search] in JSON.
-	searchSubject = "refusals by key"
-	// maxParams is the number of params in a search.
-	maxParams = 64
+// These queries ask a node for its latest refusals.
+var (
+	refusalsQuery = query.New("refusals", query.Text, query.JSON[[]limiter.Refusal](anyBytes)) // by the hash of a caller or an owner
+	searchQuery   = query.New("refusals by key", query.JSON[limiter.Search](), query.JSON[[]limiter.Refusal](anyBytes))
 )
 
-func (a *Admin) answerRefusals(ctx context.Context, text string) (string, error) {
+// maxParams is the number of params in a search.
+const maxParams = 64
+
+func (a *Admin) answerRefusals(ctx context.Context, text string) ([]limiter.Refusal, error) {
 	hash, err := parseHash(text)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
-	refusals, err := json.Marshal(a.Limiter.Refusals(ctx, hash), anyBytes)
-	return string(refusals), err
+	return a.Limiter.Refusals(ctx, hash), nil
 }
 
-func (a *Admin) answerSearch(ctx context.Context, text string) (string, error) {
-	var search limiter.Search
-	if err := json.Unmarshal([]byte(text), &search); err != nil {
-		return "", err
-	}
-	refusals, err := json.Marshal(a.Limiter.Search(ctx, search), anyBytes)
-	return string(refusals), err
+func (a *Admin) answerSearch(ctx context.Context, search limiter.Search) ([]limiter.Refusal, error) {
+	return a.Limiter.Search(ctx, search), nil
 }
 
 // explain returns the explanation, unless the end of the request may have cut it short.
@@ -145,7 +140,7 @@ func (a *Admin) why(r *server.Request) server.Answer {
 	if hash != 0 {
 		shadows.Go(func() { e.Shadow = a.collectShadows(r.Context, limiter.Search{Caller: hash}) })
 	}
-	e.Refusals, e.Missing = a.collectRefusals(r.Context, refusalsSubject, hashText(hash), a.Limiter.Refusals(r.Context, hash))
+	e.Refusals, e.Missing = collectRefusals(r.Context, a.Cluster, refusalsQuery, hashText(hash), a.Limiter.Refusals(r.Context, hash))
 	shadows.Wait()
 	e.Blocks = a.blocksOf(callersOf(&who, e.Refusals, a.Limiter.Policy().Credentials), hash, networkOf(&who, e.Refusals))
 	if who.Hash != "" {
@@ -210,10 +205,9 @@ func (a *Admin) search(ctx context.Context, e *adminapi.Explanation, s *adminapi
 	if s.Key != "" {
 		search.Values = []uint64{a.Limiter.Value("", s.Key)}
 	}
-	text, _ := json.Marshal(search) // it cannot fail
 	var shadows sync.WaitGroup
 	shadows.Go(func() { e.Shadow = a.collectShadows(ctx, search) })
-	e.Refusals, e.Missing = a.collectRefusals(ctx, searchSubject, string(text), a.Limiter.Search(ctx, search))
+	e.Refusals, e.Missing = collectRefusals(ctx, a.Cluster, searchQuery, search, a.Limiter.Search(ctx, search))
 	shadows.Wait()
 	if s.Key != "" { // a check counts in no bucket of the policy
 		e.Verdict = customers.Judge(false, nil, e.Refusals)
@@ -320,21 +314,19 @@ func (a *Admin) blocksOf(callers []policy.Caller, hash uint64, network netip.Pre
 	return found
 }
 
-// collectRefusals returns the refusals of all members, the latest first, and the members that did not
-// answer.
-func (a *Admin) collectRefusals(ctx context.Context, subject, query string, own []limiter.Refusal) (all []limiter.Refusal, missing []string) {
-	limited, cancel := context.WithTimeout(ctx, a.Cluster.QueryTimeout()) // each node looks at buckets of others
+// collectRefusals returns the refusals of all members, the latest first, and the members whose refusals are missing.
+// Those include failed members, which may have refused the customer a moment ago.
+func collectRefusals[Q any](
+	ctx context.Context, c *cluster.Cluster, q query.Query[Q, []limiter.Refusal], question Q, own []limiter.Refusal,
+) (all []limiter.Refusal, missing []string) {
+	limited, cancel := context.WithTimeout(ctx, c.QueryTimeout()) // each node looks at buckets of others
 	defer cancel()
-	replies := a.Cluster.QueryAll(limited, subject, query)
+	replies, _ := q.AskAll(limited, c, question)
 	found := own
-	for _, m := range a.Cluster.View().Members() {
-		if m.Name == a.Cluster.Self() {
-			continue
-		}
-		var more []limiter.Refusal
-		if err := json.Unmarshal([]byte(replies[m.Name]), &more); err != nil {
+	for _, m := range c.View().Members() {
+		more, hasAnswered := replies[m.Name]
+		if !hasAnswered && m.Name != c.Self() {
 			missing = append(missing, m.Name)
-			continue
 		}
 		found = append(found, more...)
 	}
@@ -353,9 +345,8 @@ func (a *Admin) collectShadows(ctx context.Context, search limiter.Search) []lim
 		return nil
 	}
 	search.Shadow = true
-	text, _ := json.Marshal(search) // it cannot fail
 	// Shadows change no verdict, and the answer names the members that miss the query for real refusals.
-	shadows, _ := a.collectRefusals(ctx, searchSubject, string(text), a.Limiter.Search(ctx, search))
+	shadows, _ := collectRefusals(ctx, a.Cluster, searchQuery, search, a.Limiter.Search(ctx, search))
 	return shadows
 }
 

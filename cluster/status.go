@@ -1,0 +1,120 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"weir/internal/faults"
+	"weir/internal/query"
+	"weir/internal/storage/roster"
+	"weir/ring"
+)
+
+var statusQuery = query.New("status", query.Text, query.JSON[statusAnswer]())
+
+// MemberStatus is what a member reports about itself.
+type MemberStatus struct {
+	LiveCounts int64          `json:"live_buckets"`
+	Faults     []faults.Fault `json:"faults"`
+	Clock      time.Time      `json:"clock"`          // its wall clock
+	Slow       []string       `json:"slow,omitempty"` // active members that it finds silent or slow
+
+	// Unreachable has the living members to which it cannot connect, each with the error.
+	Unreachable map[string]string `json:"unreachable,omitempty"`
+	// OneWay has the members whose calls arrive here, but which it cannot call. It names itself if no member can call it.
+	OneWay []string `json:"one_way,omitempty"`
+
+	Loss Loss `json:"loss,omitzero"`
+
+	Attendance roster.Attendance `json:"attendance,omitzero"`
+	Restoring  bool              `json:"restoring,omitzero"` // it runs a restore
+	Unmerged   int               `json:"unmerged,omitzero"`  // partitions whose holders have yet to get its counts
+
+	// HeadroomUnknown is true while its counts move or a member is missing. The fault no_headroom then neither begins nor ends.
+	HeadroomUnknown bool `json:"headroom_unknown,omitzero"`
+	// LargePartition describes a partition that it holds with far more counts than the others, if there is one.
+	LargePartition string `json:"large_partition,omitzero"`
+}
+
+// Status returns the status of this node.
+func (c *Cluster) Status() MemberStatus {
+	s := MemberStatus{LiveCounts: int64(c.LiveCounts()), Faults: c.currentFaults(), Clock: c.config.Wall(), Loss: c.Loss()}
+	if lag := c.peers.Lag(c.now()); lag > 0 { // if all are slow, none finds another slow
+		text := fmt.Sprintf("waits up to %s for answers of the other nodes, so some calls fail. Look at their load and their network", lag.Round(time.Millisecond))
+		s.Faults = append(s.Faults, faults.Fault{Kind: faults.Slow, Text: text})
+	}
+	s.Faults = append(s.Faults, c.lagFaults()...)
+	s.Attendance = c.roll.Attendance()
+	s.Unmerged = c.unmerged()
+	s.LargePartition = c.describeLarge()
+	if misses := c.config.MissesMember; misses != nil {
+		countsMove := s.LiveCounts > 0 && !c.Settled(c.View())
+		s.HeadroomUnknown = misses(c.View()) || countsMove
+	}
+	s.Restoring = c.backups.Restoring()
+	s.Unreachable = c.unreachable()
+	s.OneWay = c.oneWay.members()
+	for _, m := range c.View().Members() {
+		if m.State == ring.Active && c.isLate(m) {
+			s.Slow = append(s.Slow, m.Name)
+		}
+	}
+	return s
+}
+
+// The texts of status queries that need only a part. A node that does not know one answers with its whole status.
+const (
+	clockOnly      = "clock"
+	attendanceOnly = "attendance"
+)
+
+// statusAnswer is the answer to every status query.
+type statusAnswer struct {
+	MemberStatus
+	Memory int64 `json:"memory,omitzero"` // in bytes
+}
+
+func (c *Cluster) answerStatus(_ context.Context, part string) (statusAnswer, error) {
+	status := MemberStatus{Clock: c.config.Wall()}
+	switch part {
+	case clockOnly:
+	case attendanceOnly:
+		status.Attendance = c.roll.Attendance()
+	default:
+		status = c.Status() // LiveCounts locks every partition
+	}
+	return statusAnswer{status, c.Records().Memory().Own()}, nil
+}
+
+// StatusOfAll returns the status of each member that answers, by name. It waits for at least a second,
+// because the faults of a busy member matter most. This node also learns which members the others have met.
+func (c *Cluster) StatusOfAll(ctx context.Context) map[string]MemberStatus {
+	own := c.Status()
+	all := c.statusOfOthers(ctx, "")
+	c.learnAttendance(all)
+	all[c.self.Name] = own
+	return all
+}
+
+// Clocks returns the wall clocks of the other members that answer.
+func (c *Cluster) Clocks(ctx context.Context) (clocks []time.Time) {
+	for _, s := range c.statusOfOthers(ctx, clockOnly) {
+		clocks = append(clocks, s.Clock)
+	}
+	return clocks
+}
+
+func (c *Cluster) statusOfOthers(ctx context.Context, part string) map[string]MemberStatus {
+	ctx, cancel := context.WithTimeout(ctx, c.QueryTimeout())
+	defer cancel()
+	all := make(map[string]MemberStatus)
+	memory := make(map[string]int64)
+	answers, _ := statusQuery.AskAll(ctx, c, part)
+	for name, s := range answers {
+		all[name] = s.MemberStatus
+		memory[name] = s.Memory
+	}
+	c.Records().Memory().Learn(memory, func(name string) bool { return c.members.Load().byName[name] != nil })
+	return all
+}
