@@ -225,7 +225,7 @@ func TestSnapshotRestoresBlocks(t *testing.T) {
 			}
 		}
 		a.Unblock(t.Context(), 3)
-		if _, err := a.Save(file); err != nil {
+		if _, err := a.Disk().Save(file, ""); err != nil {
 			t.Fatal(err)
 		}
 		d := &testMembers{changed: make(chan struct{}, 1)}
@@ -234,7 +234,7 @@ func TestSnapshotRestoresBlocks(t *testing.T) {
 		config.RPC.Clock = func() int64 { return time.Now().Add(-99 * time.Hour).UnixNano() } // the clock begins elsewhere
 		config.Wall = func() time.Time { return time.Now().Add(10 * time.Minute) }
 		restored := New(config)
-		if _, err := restored.Restore(file); err != nil {
+		if _, err := restored.Disk().Load(file); err != nil {
 			t.Fatal(err)
 		}
 		same(t, "ten minutes later", fmt.Sprint(restored.Blocks()), "[{2 50m0s spam anna}]")
@@ -245,7 +245,7 @@ func TestSnapshotRestoresBlocks(t *testing.T) {
 func saved(t *testing.T, c *Cluster) (file string) {
 	t.Helper()
 	file = filepath.Join(t.TempDir(), "snapshot")
-	if _, err := c.Save(file); err != nil {
+	if _, err := c.Disk().Save(file, ""); err != nil {
 		t.Fatal(err)
 	}
 	if err := c.Close(); err != nil {
@@ -263,7 +263,7 @@ func (w *world) restarted(name, file string, ahead time.Duration) *Cluster {
 	config := w.config(name, d)
 	config.Wall, config.RPC.Clock = clock, func() int64 { return clock().UnixNano() }
 	c := New(config)
-	if _, err := c.Restore(file); err != nil {
+	if _, err := c.Disk().Load(file); err != nil {
 		w.t.Fatal(err)
 	}
 	c.Open(w.net.Listen(rpcOf(name)))

@@ -56,7 +56,7 @@ func TestChangeLogCatchesUpAfterFailing(t *testing.T) {
 			same(t, "blocking the file", os.Mkdir(log, 0o700), nil)
 			for range 2 {
 				f.ask("n1", leaky.Take, orgs, 100)
-				same(t, "it fails", n.SaveChanges() != nil, true)
+				same(t, "it fails", n.Disk().SaveChanges() != nil, true)
 			}
 			if snapshots {
 				f.save("n1")
@@ -82,14 +82,14 @@ func TestLargeSnapshotIsWrittenLessOften(t *testing.T) {
 		f.ask("n1", leaky.Take, orgs, 1)
 		var last os.FileInfo
 		for i, wantNew := range []bool{true, false, true, false} {
-			same(t, "checkpoint", n.Checkpoint(path, fmt.Sprint("note ", i)), nil)
+			same(t, "checkpoint", n.Disk().Checkpoint(path, fmt.Sprint("note ", i)), nil)
 			file, _ := os.Stat(path)
 			same(t, fmt.Sprint("a new snapshot after ", 30*i, " s"), last == nil || !os.SameFile(file, last), wantNew)
 			last = file
 			time.Sleep(30 * time.Second)
 		}
 		f.kill("n1")
-		loaded, err := New(f.config("n1", n.ring)).Restore(path)
+		loaded, err := New(f.config("n1", n.ring)).Disk().Load(path)
 		same(t, "loaded", fmt.Sprint(loaded.Note, ", ", loaded.Words, err), "note 3, 200000 <nil>")
 	})
 }

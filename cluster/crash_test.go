@@ -27,14 +27,14 @@ func TestEveryNodeSavesBlocksAndUnblocksWithItsChanges(t *testing.T) {
 			f.saveChanges()
 			for name, n := range f.nodes {
 				c := New(f.config(name, n.ring))
-				loaded, err := c.Restore(f.path(name))
+				loaded, err := c.Disk().Load(f.path(name))
 				same(t, what+", at "+name, fmt.Sprintf("%d %s %v", len(c.Blocks()), loaded.Note, err), want)
 			}
 		}
 		n1 := f.nodes["n1"]
-		_, err := n1.SaveWithNote(f.path("n1"), "note")
+		_, err := n1.Disk().Save(f.path("n1"), "note")
 		same(t, "a note in a snapshot", err, nil)
-		same(t, "a note in a change log", f.nodes["n2"].SaveNote("note"), nil)
+		same(t, "a note in a change log", f.nodes["n2"].Disk().SaveNote("note"), nil)
 		_, _ = n1.Block(t.Context(), Block{Caller: 1, Rest: time.Hour})
 		expect("blocked", "1 note <nil>")
 
@@ -57,7 +57,7 @@ func TestOverlappingSnapshotsTakeTurns(t *testing.T) {
 		f.saveChanges()
 		n.cleared.Store(n.now()) // so the checkpoint waits before it ends
 		first := make(chan error)
-		go func() { first <- n.Checkpoint(f.path("n1"), "") }()
+		go func() { first <- n.Disk().Checkpoint(f.path("n1"), "") }()
 		synctest.Wait()
 		f.ask("n1", leaky.Take, orgs, 7)
 		f.save("n1")
@@ -138,7 +138,7 @@ func TestNothingIsLoadedIfTheChangeLogCannotBeRead(t *testing.T) {
 		same(t, "removing the file", os.Remove(log), nil)
 		same(t, "blocking it", os.Mkdir(log, 0o700), nil)
 		c := New(f.config("n1", n.ring))
-		_, err := c.Restore(f.path("n1"))
+		_, err := c.Disk().Load(f.path("n1"))
 		same(t, "fails, and buckets", fmt.Sprint(err != nil, c.LiveCounts()), "true 0")
 	})
 }

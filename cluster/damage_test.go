@@ -102,7 +102,7 @@ func TestUnusableSnapshotIsALossUntilOtherDisksReturn(t *testing.T) {
 		f.beforeOpen = func(c *Cluster) {
 			c.config.HashKey++
 			c.initParts()
-			_, err := c.Restore(f.path("n1"))
+			_, err := c.Disk().Load(f.path("n1"))
 			same(t, "it is refused", err != nil, true)
 		}
 		f.up("n1")

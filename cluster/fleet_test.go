@@ -31,11 +31,11 @@ func withFleet(t *testing.T, size int, test func(*testing.T, *fleet)) {
 		f := &fleet{world: w, dir: dir, nodes: map[string]*gossipNode{}, end: time.Now().Add(20 * 24 * time.Hour)}
 		w.skew()
 		w.beforeOpen = func(c *Cluster) {
-			if _, err := c.Restore(f.path(c.Self())); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			if _, err := c.Disk().Load(f.path(c.Self())); err != nil && !errors.Is(err, fs.ErrNotExist) {
 				t.Fatal(err)
 			}
-			c.KeepChangeLog(f.path(c.Self()))
-			t.Cleanup(func() { _ = c.CloseChangeLog() })
+			c.Disk().KeepChangeLog(f.path(c.Self()))
+			t.Cleanup(func() { _ = c.Disk().CloseChangeLog() })
 		}
 		for i := range size {
 			f.up(fmt.Sprint("n", i+1))
@@ -71,7 +71,7 @@ func (f *fleet) rest() {
 
 func (f *fleet) save(name string) {
 	f.t.Helper()
-	if _, err := f.nodes[name].Save(f.path(name)); err != nil {
+	if _, err := f.nodes[name].Disk().Save(f.path(name), ""); err != nil {
 		f.t.Fatal(err)
 	}
 }
@@ -81,7 +81,7 @@ func (f *fleet) saveChanges() {
 	f.t.Helper()
 	time.Sleep(2 * holder.Beat)
 	for _, n := range f.nodes {
-		same(f.t, "saving changes", n.SaveChanges(), nil)
+		same(f.t, "saving changes", n.Disk().SaveChanges(), nil)
 	}
 }
 

@@ -104,7 +104,7 @@ func TestCallThatWorkOnTheTableOvertakesDecidesLikeALaterOne(t *testing.T) {
 			"a search for junk": func(leaky.Check) { n.chooseDisposable() },
 			"a later end":       func(leaky.Check) { n.Prolong(time.Now(), time.Now()) },
 			"a snapshot": func(leaky.Check) {
-				_, err := n.Save(file)
+				_, err := n.Disk().Save(file, "")
 				same(t, "saving", err, nil)
 			},
 			"a step that brings a word": func(c leaky.Check) {

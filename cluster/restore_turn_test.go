@@ -14,10 +14,10 @@ func TestSecondRestoreIsRefusedWhileOneRuns(t *testing.T) {
 		nodes := w.together(both, "n1", "n2")
 		n1, n2 := nodes[0], nodes[1]
 		file, _ := backUp(t, n1)
-		checked, err := n1.RestoreBackup(t.Context(), bytes.NewReader(file), backupfile.Target{})
+		checked, err := n1.Backups().Restore(t.Context(), bytes.NewReader(file), backupfile.Target{})
 		same(t, "the check", err, nil)
 		send := func(c *Cluster, confirm string) string {
-			_, err := c.RestoreBackup(t.Context(), bytes.NewReader(file), backupfile.Target{Confirm: confirm, Progress: slowProgress{}})
+			_, err := c.Backups().Restore(t.Context(), bytes.NewReader(file), backupfile.Target{Confirm: confirm, Progress: slowProgress{}})
 			return fmt.Sprint(err)
 		}
 		const refusal = " is running another restore; wait until that has ended"

@@ -51,7 +51,7 @@ func TestSnapshotHasBucketsDecidedAlone(t *testing.T) {
 		w.net.Isolate(hostOf("n1"))
 		same(t, "alone", show(a.Decide(t.Context(), far, takeAlone)), "+8 degraded")
 		file := filepath.Join(t.TempDir(), "snapshot")
-		if n, err := a.Save(file); err != nil || n != 1 {
+		if n, err := a.Disk().Save(file, ""); err != nil || n != 1 {
 			t.Fatalf("%d words saved: %v", n, err)
 		}
 		_ = a.Close()
@@ -59,7 +59,7 @@ func TestSnapshotHasBucketsDecidedAlone(t *testing.T) {
 		d := &testMembers{changed: make(chan struct{}, 1)}
 		d.view.Store(view(""))
 		restored := New(w.config("n1", d))
-		if loaded, err := restored.Restore(file); err != nil || loaded.Words != 1 {
+		if loaded, err := restored.Disk().Load(file); err != nil || loaded.Words != 1 {
 			t.Fatalf("%d words loaded: %v", loaded.Words, err)
 		}
 		restored.Open(w.net.Listen(rpcOf("n1")))

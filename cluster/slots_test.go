@@ -76,7 +76,7 @@ func TestReleaseWaitsOnlyIfItsSlotWasCopied(t *testing.T) {
 		holder.emit(out)
 	}
 	save := func(t *testing.T, holder *Cluster, _ leaky.Check) {
-		_, err := holder.Save(filepath.Join(t.TempDir(), "snapshot"))
+		_, err := holder.Disk().Save(filepath.Join(t.TempDir(), "snapshot"), "")
 		same(t, "error", err, nil)
 	}
 	for name, c := range map[string]struct {

@@ -57,7 +57,7 @@ func withSlowFleet(t *testing.T, test func(*testing.T, *slowFleet)) {
 		w.net.Delay = f.delay
 		w.skew()
 		w.beforeOpen = func(c *Cluster) {
-			if _, err := c.Restore(filepath.Join(dir, c.Self())); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			if _, err := c.Disk().Load(filepath.Join(dir, c.Self())); err != nil && !errors.Is(err, fs.ErrNotExist) {
 				t.Error(err)
 			}
 		}
@@ -164,7 +164,7 @@ func (f *slowFleet) leave(name string, within time.Duration) {
 
 func (f *slowFleet) save(names ...string) {
 	for _, name := range names {
-		if _, err := f.process(name).Save(filepath.Join(f.dir, name)); err != nil {
+		if _, err := f.process(name).Disk().Save(filepath.Join(f.dir, name), ""); err != nil {
 			f.t.Fatal(err)
 		}
 	}

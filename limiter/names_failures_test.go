@@ -132,16 +132,16 @@ func TestRefundedStrangersLeaveNoGapInARollingRestart(t *testing.T) {
 func TestNoNameIsRemovedDuringARestore(t *testing.T) {
 	withReplicas(t, func(t *testing.T, c *crowd) {
 		var file bytes.Buffer
-		_, err := c.Clusters[0].WriteBackup(t.Context(), &file, backupfile.Source{Incomplete: func() []string { return nil }})
+		_, err := c.Clusters[0].Backups().Write(t.Context(), &file, backupfile.Source{Incomplete: func() []string { return nil }})
 		same(t, "the backup", err, nil)
-		checked, err := c.Clusters[0].RestoreBackup(t.Context(), bytes.NewReader(file.Bytes()), backupfile.Target{})
+		checked, err := c.Clusters[0].Backups().Restore(t.Context(), bytes.NewReader(file.Bytes()), backupfile.Target{})
 		same(t, "its check", err, nil)
 		c.invent(200)
 
 		resume := make(stall)
 		var restoring sync.WaitGroup
 		restoring.Go(func() {
-			_, err := c.Clusters[0].RestoreBackup(t.Context(), &file, backupfile.Target{Confirm: checked.ID, Progress: resume})
+			_, err := c.Clusters[0].Backups().Restore(t.Context(), &file, backupfile.Target{Confirm: checked.ID, Progress: resume})
 			same(t, "the restore", err, nil)
 		})
 		time.Sleep(time.Second)

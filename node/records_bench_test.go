@@ -53,7 +53,7 @@ func benchmarkRecords(b *testing.B, n int) {
 			records.Record{Table: records.Names, Key: key, Value: value[:30], Expires: time.Now().Add(time.Hour)})
 	}
 	timed("s/write", func() {
-		if written, err := first.cluster.WriteRecords(b.Context(), batch); written.Storage != cluster.Durable {
+		if written, err := first.cluster.RecordSync().Write(b.Context(), batch); written.Storage != cluster.Durable {
 			b.Fatal(written, err)
 		}
 	})

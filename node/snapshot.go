@@ -15,7 +15,6 @@ import (
 
 	"github.com/gofrs/flock"
 
-	"weir/cluster"
 	"weir/cluster/snapshot"
 	"weir/internal/faults"
 	"weir/internal/storage/changelog"
@@ -25,6 +24,8 @@ import (
 const (
 	// snapshotEvery is how often a running node saves its buckets. A write that takes longer is a fault.
 	snapshotEvery = 30 * time.Second
+	// saveChangesEvery is how often it adds to the change log, so that a crash loses less than a second.
+	saveChangesEvery = 500 * time.Millisecond
 	// maxUnwritten is how long a change may wait for the disk before that is a fault.
 	maxUnwritten = 5 * time.Second
 	// stopWait is how long a node that stops waits for a regular write that is under way.
@@ -68,7 +69,7 @@ func (n *Node) openSnapshots() (*snapshots, error) {
 	}
 	s := &snapshots{
 		path:  n.config.Snapshot,
-		saved: n.cluster.Saved,
+		saved: n.cluster.Disk().Saved,
 		fault: func(text string) { n.setFault(faults.Snapshot, text) },
 		log:   n.log,
 	}
@@ -83,11 +84,11 @@ func (n *Node) openSnapshots() (*snapshots, error) {
 		return inForce.EncodeWindows(time.Since(since))
 	}
 	s.write = func() error {
-		n.cluster.KeepChangeLog(s.path) // if an unusable file has kept it from that
-		return n.cluster.Checkpoint(s.path, note())
+		n.cluster.Disk().KeepChangeLog(s.path) // if an unusable file has kept it from that
+		return n.cluster.Disk().Checkpoint(s.path, note())
 	}
 	s.last = func() error {
-		buckets, err := n.cluster.SaveWithNote(s.path, note())
+		buckets, err := n.cluster.Disk().Save(s.path, note())
 		if err == nil {
 			s.log.Debug("snapshot saved", "file", s.path, "buckets", buckets)
 		}
@@ -96,15 +97,15 @@ func (n *Node) openSnapshots() (*snapshots, error) {
 	s.changes = func() error {
 		s.checkDamage()
 		if !s.soon.Swap(false) {
-			return n.cluster.SaveChanges()
+			return n.cluster.Disk().SaveChanges()
 		}
-		err := n.cluster.SaveNote(note())
+		err := n.cluster.Disk().SaveNote(note())
 		if err != nil {
 			s.saveSoon()
 		}
 		return err
 	}
-	s.close = n.cluster.CloseChangeLog
+	s.close = n.cluster.Disk().CloseChangeLog
 	s.saveSoon()
 	if s.path == "" {
 		return s, nil
@@ -117,16 +118,16 @@ func (n *Node) openSnapshots() (*snapshots, error) {
 			return nil, errors.Join(err, s.lock.Unlock())
 		}
 	}
-	loaded, err := n.cluster.Restore(s.path)
+	loaded, err := n.cluster.Disk().Load(s.path)
 	if errors.Is(err, snapshot.ErrDamaged) && isBackup(s.path) {
 		err = errBackup
 	}
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		s.log.Info("no snapshot yet", "file", s.path)
-		n.cluster.KeepChangeLog(s.path)
+		n.cluster.Disk().KeepChangeLog(s.path)
 		// Changes without a snapshot would not reveal a start with another hash key. Later saves report errors.
-		_, _ = n.cluster.Save(s.path)
+		_, _ = n.cluster.Disk().Save(s.path, "")
 	case err != nil:
 		s.unusable.Store(true)
 		s.fault(fmt.Sprintf("cannot use its snapshot %s (%s), and saves nothing over it. %s",
@@ -136,7 +137,7 @@ func (n *Node) openSnapshots() (*snapshots, error) {
 		s.log.Info("snapshot loaded", "file", s.path, "buckets", loaded.Words, "saved", loaded.Saved, "passed", loaded.Passed.Round(time.Millisecond).String())
 	}
 	if !s.unusable.Load() {
-		n.cluster.KeepChangeLog(s.path)
+		n.cluster.Disk().KeepChangeLog(s.path)
 		s.checkDamage()
 	}
 	return s, nil
@@ -163,7 +164,7 @@ func (s *snapshots) start() {
 	}
 	s.timer.start(time.Second, s.saveWhenDue())
 	if s.changes != nil {
-		s.changesTimer.start(cluster.SaveChangesEvery, s.saveChanges)
+		s.changesTimer.start(saveChangesEvery, s.saveChanges)
 	}
 }
 
@@ -224,7 +225,7 @@ func (s *snapshots) saveChanges(ctx context.Context) {
 	if s.unusable.Load() {
 		return
 	}
-	waited := s.lastWrite + cluster.SaveChangesEvery // by a change that has just missed the last write
+	waited := s.lastWrite + saveChangesEvery // by a change that has just missed the last write
 	overdue := time.After(max(maxUnwritten-waited, time.Second))
 	began := time.Now()
 	result := s.beginChanges()

@@ -40,8 +40,8 @@ func (l linked) crashAfterWrites(path, key string) {
 	n, err := openAlone(l.t, Config{Snapshot: path})
 	l.must(err)
 	take(l.t, n)
-	_, err = n.cluster.WriteRecords(l.t.Context(), []records.Record{{Table: records.Names, Key: key, Value: "v", Expires: time.Now().Add(time.Hour)}})
-	l.must(errors.Join(err, n.cluster.SaveChanges(), n.Kill()))
+	_, err = n.cluster.RecordSync().Write(l.t.Context(), []records.Record{{Table: records.Names, Key: key, Value: "v", Expires: time.Now().Add(time.Hour)}})
+	l.must(errors.Join(err, n.cluster.Disk().SaveChanges(), n.Kill()))
 }
 
 // expect starts a node by the link. It must have the unit and the records, and keep all files in the volume.

@@ -10,7 +10,6 @@ import (
 type Set struct {
 	now     func() time.Time
 	hashKey uint64
-	members Members
 	bound   Size // of each table
 	memory  Memory
 

@@ -19,7 +19,7 @@ const historyTimeout = 500 * time.Millisecond
 func (sv *Service) writeHistory(ctx context.Context, batch []records.Record) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), historyTimeout)
 	defer cancel()
-	if _, err := sv.engine.Cluster.WriteRecords(ctx, batch); err != nil {
+	if _, err := sv.engine.Cluster.RecordSync().Write(ctx, batch); err != nil {
 		sv.warnOfHistory(err)
 	}
 }

@@ -87,7 +87,7 @@ func (sv *Service) CheckOverrides(ctx context.Context, list ...Override) (Overri
 }
 
 func (sv *Service) writeOverrides(ctx context.Context, batch []records.Record) (cluster.Written, error) {
-	written, err := sv.engine.Cluster.WriteRecords(ctx, batch)
+	written, err := sv.engine.Cluster.RecordSync().Write(ctx, batch)
 	return written, explainFull(err)
 }
 

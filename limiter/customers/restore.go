@@ -16,9 +16,9 @@ import (
 
 // ServeRestores makes the cluster hand over the note of a backup, which has its calendars and former windows,
 // and the names that a restore brings. Call it before the cluster is opened.
-func (sv *Service) ServeRestores() { sv.engine.Cluster.SetRestorer(restorer{sv}) }
+func (sv *Service) ServeRestores() { sv.engine.Cluster.Backups().SetLimiter(restorer{sv}) }
 
-// restorer implements [weir/cluster.Restorer].
+// restorer is the limiter's part in the cluster's backups and restores.
 type restorer struct{ *Service }
 
 func (sv restorer) MergeNote(note string) string {

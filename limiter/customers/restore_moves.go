@@ -55,7 +55,7 @@ func (sv *Service) move(ctx context.Context, moves []*move) {
 	sv.stepMoves(ctx, leaky.Refund, moves, (*move).refunds)
 	for _, m := range moves {
 		if m.failure == "" && m.name != "" {
-			sv.engine.Cluster.NoteRecord(records.Record{Table: records.Names, Key: m.name.RecordKey(), Removed: true})
+			sv.engine.Cluster.RecordSync().Note(records.Record{Table: records.Names, Key: m.name.RecordKey(), Removed: true})
 		}
 	}
 }

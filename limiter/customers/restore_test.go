@@ -79,7 +79,7 @@ func (r *restorer) restore(file []byte, fault func(txn.Store) txn.Store) string 
 	t.Helper()
 	r.fault = fault
 	head, _, _ := backupfile.Verify(bytes.NewReader(file), nil)
-	report, err := r.Clusters[0].RestoreBackup(t.Context(), bytes.NewReader(file), backupfile.Target{Confirm: head.ID, Policy: head.Policy})
+	report, err := r.Clusters[0].Backups().Restore(t.Context(), bytes.NewReader(file), backupfile.Target{Confirm: head.ID, Policy: head.Policy})
 	same(t, "error", err, nil)
 	same(t, "warnings", strings.Join(report.Warnings, "\n"), "")
 	return strings.Join(slices.Sorted(slices.Values(report.Incomplete)), "\n")
@@ -93,7 +93,7 @@ func backupWithBillingDay(t *testing.T) []byte {
 		old.Set(limiter.Override{Name: "day", BillingDay: 20})
 		old.Decide("monthly", "acme", `"cost":40`)
 		old.Decide("plain", "acme", `"cost":40`)
-		_, err := old.Clusters[0].WriteBackup(t.Context(), &file, backupfile.Source{Incomplete: func() []string { return nil }})
+		_, err := old.Clusters[0].Backups().Write(t.Context(), &file, backupfile.Source{Incomplete: func() []string { return nil }})
 		same(t, "error", err, nil)
 	})
 	return file.Bytes()

@@ -82,7 +82,7 @@ func (e *Engine) newNamesWait() bool {
 }
 
 func (e *Engine) noteName(n names.Name, expires time.Time) bool {
-	return e.Cluster.NoteRecord(records.Record{Table: records.Names, Key: n.RecordKey(), Value: string(n), Expires: expires})
+	return e.Cluster.RecordSync().Note(records.Record{Table: records.Names, Key: n.RecordKey(), Value: string(n), Expires: expires})
 }
 
 // expiryOf returns when the record of a name expires: after one further period.

@@ -45,7 +45,7 @@ func (e *Engine) noteGap(p *policy.Policy, b *policy.Bucket, ends int64, billing
 		return
 	}
 	if _, isOnItsWay := e.noted.LoadOrStore(key, true); !isOnItsWay {
-		e.Cluster.NoteRecord(records.Record{Table: records.Names, Key: key, Expires: expires, Urgent: true})
+		e.Cluster.RecordSync().Note(records.Record{Table: records.Names, Key: key, Expires: expires, Urgent: true})
 	}
 }
 
@@ -83,6 +83,6 @@ func (e *Engine) DismissGaps(ctx context.Context) (int, error) {
 	if batch == nil {
 		return 0, nil
 	}
-	_, err := e.Cluster.WriteRecords(ctx, batch)
+	_, err := e.Cluster.RecordSync().Write(ctx, batch)
 	return len(batch), err
 }

@@ -35,7 +35,7 @@ func (e *Engine) noteUnlisted(before, after *policy.Policy, now time.Time) {
 		length := b.Period.Length() // requests may have brought any billing day
 		until := now.Add(length + min(length, calendar.LongestShift))
 		e.unlisted.Store(b.Name, until)
-		e.Cluster.NoteRecord(records.Record{Table: records.Names, Key: unlistedPrefix + b.Name, Expires: until, Urgent: true})
+		e.Cluster.RecordSync().Note(records.Record{Table: records.Names, Key: unlistedPrefix + b.Name, Expires: until, Urgent: true})
 	}
 }
 

@@ -168,7 +168,7 @@ func (e *Engine) removePart(ctx context.Context, keys []string) error {
 		}
 	}
 	if len(batch) > 0 {
-		if _, err := e.Cluster.WriteRecords(ctx, batch); err != nil {
+		if _, err := e.Cluster.RecordSync().Write(ctx, batch); err != nil {
 			return err
 		}
 	}

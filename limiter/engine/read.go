@@ -56,7 +56,7 @@ func (e *Engine) newReader(ctx context.Context, wait time.Duration, backlogs ...
 func (e *Engine) gather(ctx context.Context, wait time.Duration, backlogs ...records.Backlog) records.Gathered {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	return e.Cluster.Records().Members().Gather(ctx, backlogs...)
+	return e.Cluster.RecordSync().Gather(ctx, backlogs...)
 }
 
 // Err returns an error if the context has ended, so that a stream may lack counters.

@@ -56,7 +56,7 @@ func TestUsageIsIncompleteAfterAStartOnBadFiles(t *testing.T) {
 			if got := incomplete(first); got != "" {
 				t.Errorf("at first the list is incomplete: %s", got)
 			}
-			if err := first.Nodes[0].Cluster().SaveChanges(); err != nil {
+			if err := first.Nodes[0].Cluster().Disk().SaveChanges(); err != nil {
 				t.Fatal(err)
 			}
 			if err := first.Nodes[0].Kill(); err != nil {

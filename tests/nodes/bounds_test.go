@@ -21,7 +21,7 @@ func TestStatusWarnsBeforeNamesAreFull(t *testing.T) {
 	n := nodetest.Start(t, 1, rules, testclock.New(), func(c *daemon.Config) { c.MaxBuckets = 100 }).Nodes[0]
 	for i := range uint64(90) { // as requests would, but their counts would fill the node first
 		name := (&names.Fields{Fingerprint: i, Ends: 1}).Encode()
-		n.Cluster().NoteRecord(records.Record{Table: records.Names, Key: name.RecordKey(), Value: string(name)})
+		n.Cluster().RecordSync().Note(records.Record{Table: records.Names, Key: name.RecordKey(), Value: string(name)})
 	}
 	want := "near_bound: " + n.Self().Name + " has 90 of at most 100 reported customers. Beyond that, weir usage misses new customers " +
 		"without an override. After a flood of invented keys, run weir purge"

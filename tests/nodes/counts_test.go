@@ -144,7 +144,7 @@ func TestKilledNodeHasSavedItsCountsWithoutASnapshot(t *testing.T) {
 	same(t, "before", admittedOfFive(c, "monthly", "org"), "map[3:20]")
 	clock.Advance(time.Second)
 	c.Decide(ofOrg("monthly", "last"))
-	nodetest.Eventually(t, "the changes are saved", func() bool { return c.Nodes[0].Cluster().Saved().Equal(clock.Now()) })
+	nodetest.Eventually(t, "the changes are saved", func() bool { return c.Nodes[0].Cluster().Disk().Saved().Equal(clock.Now()) })
 	same(t, "kill", c.Nodes[0].Kill(), nil)
 	same(t, "after", admittedOfFive(start(), "monthly", "org"), "map[0:20]")
 }

@@ -17,7 +17,7 @@ import (
 
 func writeRecord(t *testing.T, n *node.Node, r records.Record) cluster.Storage {
 	t.Helper()
-	written, err := n.Cluster().WriteRecords(t.Context(), []records.Record{r})
+	written, err := n.Cluster().RecordSync().Write(t.Context(), []records.Record{r})
 	if err != nil {
 		t.Fatal(err)
 	}

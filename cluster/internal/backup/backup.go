@@ -44,15 +44,15 @@ type Limiter interface {
 	// JoinCounters moves counts to the periods of a chunk of records that the cluster has just merged. It returns the
 	// number of counters that keep their own period, and a sentence for each move that has failed.
 	JoinCounters(ctx context.Context, chunk string) (apart int, unfinished []string, err error)
+	// Backlogs returns what a backup must wait for, because names may wait for their records.
+	Backlogs() []records.Backlog
 }
-
-// withBacklogs is a Limiter whose names may wait for their records.
-type withBacklogs interface{ Backlogs() []records.Backlog }
 
 // noLimiter is the Limiter of a cluster that only decides checks.
 type noLimiter struct{}
 
 func (noLimiter) CheckNote(context.Context, string) []string                  { return nil }
+func (noLimiter) Backlogs() []records.Backlog                                 { return nil }
 func (noLimiter) MergeNote(string) string                                     { return "" }
 func (noLimiter) JoinCounters(context.Context, string) (int, []string, error) { return 0, nil, nil }
 

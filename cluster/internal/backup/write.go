@@ -95,13 +95,9 @@ func (b *backupRun) lacks(causes ...string) {
 func (b *backupRun) gather(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, timing.Gathering)
 	defer cancel()
-	var backlogs []records.Backlog
-	if l, ok := b.limiter.(withBacklogs); ok {
-		backlogs = l.Backlogs()
-	}
 	withoutBlocks := make(chan []string)
 	go func() { withoutBlocks <- b.node.GatherBlocks(ctx) }()
-	found := b.records.Gather(ctx, backlogs...)
+	found := b.records.Gather(ctx, b.limiter.Backlogs()...)
 	b.lacks(records.DescribeUnconfirmed(found.Unconfirmed)...)
 	b.lacks(records.DescribeUnconfirmed(<-withoutBlocks)...)
 	b.lacks(records.DescribePending(found.Pending)...)

@@ -19,7 +19,8 @@ import (
 // The trailer of a snapshot has its ID in 8 bytes, the roster, and records with the lineage of each partition and
 // with its local decisions.
 
-// Save writes a snapshot with a note, which [Disk.Load] returns. It returns the number of words.
+// Save writes a snapshot with a note, which [Disk.Load] returns. It returns the number of words. It cuts the note
+// where blocks and note together exceed [snapshot.MaxText].
 func (d *Disk) Save(path, note string) (int, error) { return d.save(path, note, func() {}) }
 
 // save calls finishing when it has read all partitions, before it replaces the old file.

@@ -70,7 +70,6 @@ func New(local membership.Local, members membership.Members, expectsOthers func(
 		local: local, members: members, expectsOthers: expectsOthers,
 		set: records.New(local.Wall, local.Origin.HashKey), noted: make(chan struct{}, 1), keepsFile: make(map[membership.Peer]bool),
 	}
-	s.set.SetMembers(s)
 	pushQuery.Handle(members, s.answerPush)
 	pullQuery.Handle(members, s.answerPull)
 	flushQuery.Handle(members, s.answerFlush)

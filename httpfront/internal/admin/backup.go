@@ -34,7 +34,7 @@ func (a *Admin) writeBackup(w http.ResponseWriter, r *http.Request) {
 	_ = stream.control.SetReadDeadline(time.Time{}) // otherwise it would end the request's context
 	p := a.Limiter.Policy()
 	file := &reserve{to: stream}
-	end, err := a.Cluster.WriteBackup(r.Context(), file, backupfile.Source{
+	end, err := a.Cluster.Backups().Write(r.Context(), file, backupfile.Source{
 		Policy:     p.Hash(),
 		Note:       p.EncodeWindows(0),
 		Incomplete: func() []string { return a.addLosses(r.Context(), a.awaitMerges(r.Context()), timing.Evidence) },
@@ -62,7 +62,7 @@ func (a *Admin) restoreBackup(w http.ResponseWriter, r *http.Request) {
 	if wantsProgress(r) {
 		target.Progress = &progress{sign: stream.sendProcessing, last: time.Now()}
 	}
-	report, err := a.Cluster.RestoreBackup(r.Context(), stream, target)
+	report, err := a.Cluster.Backups().Restore(r.Context(), stream, target)
 	result := answer(report)
 	if err != nil {
 		result = refuseRestore(err).Answer()

@@ -77,7 +77,7 @@ func TestAnswersNameTheMembersWhoseNamesDoNotArrive(t *testing.T) {
 func TestBackupNamesTheMemberWhoseNamesDoNotArrive(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		n1, _, n3 := reporting(w)
-		same(t, "the start", n1.Cluster.AwaitRecords(t.Context()), nil)
+		same(t, "the start", n1.Cluster.RecordSync().Await(t.Context()), nil)
 		welcome(n3, 0, 10)
 		w.Net.Crash("n3") // but gossip does not say so
 		_, end, err := backupfile.Verify(strings.NewReader(n1.Send("GET", n1.Admin+"/v1/backup", "").Body), func(int, int) {})
@@ -178,11 +178,11 @@ func TestLeavingNodeHandsItsNamesOverOrKnowsThatItHasNot(t *testing.T) {
 		n1, n2, _ := reporting(w)
 		w.Net.Narrow("n1", fabric.Port{MTU: 1400})
 		welcome(n1, 0, 100)
-		same(t, "while large packets vanish", n1.Cluster.Records().Members().HandOver(t.Context()), false)
+		same(t, "while large packets vanish", n1.Cluster.RecordSync().HandOver(t.Context()), false)
 		w.Net.Narrow("n1", fabric.Port{})
 		w.Net.Reset()
 		time.Sleep(2 * time.Second)
-		same(t, "after the repair", n1.Cluster.Records().Members().HandOver(t.Context()), true)
+		same(t, "after the repair", n1.Cluster.RecordSync().HandOver(t.Context()), true)
 		total, _ := usageList(n2)
 		same(t, "customers", total, 100)
 	})
@@ -203,9 +203,9 @@ func TestNamesThatNoPeerHasConfirmedTakeNoFurtherMemory(t *testing.T) {
 		before := liveHeap()
 		for i := range names {
 			value := strings.Repeat("x", size)
-			n1.Cluster.NoteRecord(records.Record{Table: records.Names, Key: fmt.Sprint(i), Value: value, Expires: time.Unix(1<<32, 0)})
+			n1.Cluster.RecordSync().Note(records.Record{Table: records.Names, Key: fmt.Sprint(i), Value: value, Expires: time.Unix(1<<32, 0)})
 			if i%500 == 499 {
-				same(t, "handed over", n1.Cluster.Records().Members().HandOver(t.Context()), false)
+				same(t, "handed over", n1.Cluster.RecordSync().HandOver(t.Context()), false)
 			}
 		}
 		if grown := liveHeap() - before; grown > names*size*3/2 {

@@ -198,7 +198,7 @@ func (c collector) collectCluster(m metrics) {
 		fault(present, string(kind))
 	}
 	m.gauge("weir_certificate_expiry_timestamp_seconds", "Unix time at which the certificate of this node expires, or one that it depends on; 0 without TLS.")(unixSeconds(c.CertificateExpiry()))
-	m.gauge("weir_snapshot_last_save_timestamp_seconds", "Unix time of the state in the snapshot file, which should advance every 30 seconds; 0 if there is none.")(unixSeconds(c.Cluster.Saved()))
+	m.gauge("weir_snapshot_last_save_timestamp_seconds", "Unix time of the state in the snapshot file, which should advance every 30 seconds; 0 if there is none.")(unixSeconds(c.Cluster.Disk().Saved()))
 	m.gauge("weir_blocks", "Callers that are blocked now; the same on all nodes.")(float64(len(c.Cluster.Blocks()) + len(c.Limiter.BlockedParams())))
 
 	room := c.Cluster.Room()

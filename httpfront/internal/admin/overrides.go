@@ -199,7 +199,7 @@ func (a *Admin) listOverrides(r *server.Request) server.Answer {
 func (a *Admin) gatherOverrides(ctx context.Context) []string {
 	ctx, cancel := context.WithTimeout(ctx, a.Cluster.QueryTimeout())
 	defer cancel()
-	return records.DescribeUnconfirmed(a.Cluster.Records().Members().Gather(ctx).Unconfirmed)
+	return records.DescribeUnconfirmed(a.Cluster.RecordSync().Gather(ctx).Unconfirmed)
 }
 
 // queryPage reads the query parameters limit and after.

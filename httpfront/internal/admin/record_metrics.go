@@ -18,7 +18,7 @@ func (c collector) collectRecords(m metrics) {
 	for _, u := range c.Limiter.Bounds() {
 		used(u.Ratio(), u.Label)
 	}
-	stats := c.Cluster.RecordStats()
+	stats := c.Cluster.RecordSync().Stats()
 	writes := m.counter("weir_record_writes_total",
 		"Writes of overrides and history, by how safely they were stored: durable, one_disk or memory.", "storage")
 	writes(float64(stats.Durable.Load()), string(cluster.Durable))

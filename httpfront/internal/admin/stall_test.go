@@ -36,7 +36,7 @@ func TestDismissWaitsForTheForwardTimeout(t *testing.T) {
 
 func TestListsWaitForNamesForTheForwardTimeout(t *testing.T) {
 	withStall(t, func(t *testing.T, n1, n2 *node) {
-		n2.Cluster.NoteRecord(records.Record{Table: records.Names, Key: "acme", Value: "1"})
+		n2.Cluster.RecordSync().Note(records.Record{Table: records.Names, Key: "acme", Value: "1"})
 		n1.Cluster.FlushNotes(t.Context())
 		_, found := n1.Cluster.Records().Get(records.Names, "acme")
 		same(t, "found", fmt.Sprint(found), "true")
