@@ -33,7 +33,7 @@ func storedAs(dir, name string) func(*daemon.Config) {
 func (c withCustomers) crash(dir string) {
 	c.run("usage") // the first node then has all names
 	for _, n := range c.Nodes {
-		if _, err := n.Cluster().Save(filepath.Join(dir, n.Self().Name)); err != nil {
+		if _, err := n.Cluster().Disk().Save(filepath.Join(dir, n.Self().Name), ""); err != nil {
 			c.Fatal(err)
 		}
 	}

@@ -35,7 +35,7 @@
 // package gives it clocks, locks and connections: beat.go ticks it, and peer.go sends its messages.
 //
 // The disk, the replicated records and backups are packages under internal/. parts.go has what they may
-// use of a Cluster, and forward.go their exported names.
+// use of a Cluster, and hands them out.
 //
 // # Costs
 //

@@ -9,7 +9,7 @@ import (
 
 	rls "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 
-	"weir/limiter"
+	"weir/limiter/customers"
 	"weir/policy"
 )
 
@@ -124,7 +124,7 @@ func TestReloadsOfFixedWindowsKeepTheCountUnlessTheySaySo(t *testing.T) {
 	const rule = "- {key: k, rate_limit: {unit: %s, requests_per_unit: %d}}\nfixed_windows: %t"
 	virtually(t, fmt.Sprintf(rule, "minute", 10, false), func(w *world) {
 		const first = "[{d k its kind has changed from descriptor"
-		search := limiter.Search{Values: []uint64{w.limiter.Value("k", "1")}}
+		search := customers.Search{Values: []uint64{w.limiter.CustomerService().Value("k", "1")}}
 		w.expect("k=1 hits_addend{value:11}", "OVER | OVER 0/10 12s")
 		for _, c := range []struct {
 			unit         string
@@ -140,11 +140,11 @@ func TestReloadsOfFixedWindowsKeepTheCountUnlessTheySaySo(t *testing.T) {
 			{"day", 12, false, first + " in fixed windows of 1h0m0s to descriptor}]", "OK | OK 6/12 12h0m0s", "0"},
 		} {
 			next := w.parse(policy.Policy{}, fmt.Sprintf(rule, c.unit, c.limit, c.fixed))
-			w.same("preview", w.limiter.Effects().OfPolicy(w.t.Context(), next).Anew, c.anew)
+			w.same("preview", w.limiter.CustomerService().Previewer.OfPolicy(w.t.Context(), next).Anew, c.anew)
 			w.limiter.SetPolicy(next)
 			w.same("refills", w.limiter.Policy().Refills(), c.anew)
 			var longest float64
-			for _, refusal := range w.limiter.Search(w.t.Context(), search) {
+			for _, refusal := range w.limiter.CustomerService().Search(w.t.Context(), search) {
 				longest = max(longest, refusal.RetryAfter)
 			}
 			w.same("the wait of earlier refusals", longest, c.wait)
@@ -167,7 +167,7 @@ func TestRefusalsInManySecondsAreOneRecord(t *testing.T) {
 	virtually(t, fiftyASecond+fixedWindows, func(w *world) {
 		w.overload(costsFive)
 		var counts []any
-		for _, refusal := range w.limiter.Search(w.t.Context(), limiter.Search{Values: []uint64{w.limiter.Value("k", "1")}}) {
+		for _, refusal := range w.limiter.CustomerService().Search(w.t.Context(), customers.Search{Values: []uint64{w.limiter.CustomerService().Value("k", "1")}}) {
 			counts = append(counts, refusal.Count)
 		}
 		w.same("refusals", counts, "[16]")

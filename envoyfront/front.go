@@ -88,7 +88,7 @@ func New(config Config) *Front {
 	config.Log = cmp.Or(config.Log, slog.New(slog.DiscardHandler))
 	if config.Queue == nil {
 		config.Queue = admission.New()
-		if config.Limiter != nil && config.Limiter.WantedPrimary() != "" {
+		if config.Limiter != nil && config.Limiter.Engine().Cluster.WantedPrimary() != "" {
 			config.Queue.ReadAhead()
 		}
 	}

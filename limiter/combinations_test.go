@@ -7,11 +7,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/limiter"
-	"weir/tests/kit/limitertest"
-
 	"weir/internal/records/history"
+	"weir/limiter"
+	"weir/limiter/customers"
 	"weir/policy"
+	"weir/tests/kit/limitertest"
 )
 
 // Each test here pins a fault that lay between two features. The properties in tests/properties have found them.
@@ -240,7 +240,7 @@ func TestExplainingAnEarlierRefusalRefillsNothing(t *testing.T) {
 		s.Ask("posts", "acme", `"cost":0,`+asPro)
 		refusals := 0
 		for _, l := range s.Limiters {
-			refusals += len(l.Search(t.Context(), limiter.Search{Bucket: "posts"}))
+			refusals += len(l.CustomerService().Search(t.Context(), customers.Search{Bucket: "posts"}))
 		}
 		same(t, "refusals", refusals, 1)
 		s.Clock.Advance(time.Minute)
@@ -310,7 +310,7 @@ func TestRefusalOfALiftedBanHasNoWait(t *testing.T) {
 			s.Clock.Advance(2 * time.Minute)
 			var waits []float64
 			for _, l := range s.Limiters {
-				for _, r := range l.Search(t.Context(), limiter.Search{Bucket: "posts"}) {
+				for _, r := range l.CustomerService().Search(t.Context(), customers.Search{Bucket: "posts"}) {
 					waits = append(waits, r.RetryAfter)
 				}
 			}

@@ -33,6 +33,9 @@ type Decision struct {
 	route    string // that the request has matched, if an operator asks
 }
 
+// Reason says why a request is refused.
+type Reason = engine.Reason
+
 const (
 	ReasonBucket      Reason = "bucket"             // a bucket is exhausted
 	ReasonGlobal      Reason = "global"             // the global bucket is exhausted
@@ -151,8 +154,8 @@ func (l *Limiter) resetSecond(resetAfter millis) int64 {
 	return max(now.Add(resetAfter.duration()).Unix(), now.Unix()+1)
 }
 
-// Instant returns the instant that lies so far ahead, as answers write it.
-func (l *Limiter) Instant(wait time.Duration) string {
+// instant returns the instant that lies so far ahead, as answers write it.
+func (l *Limiter) instant(wait time.Duration) string {
 	return formatInstant(l.engine.Now().Add(ceilMillis(wait).duration()))
 }
 

@@ -10,13 +10,12 @@
 // Each of them plans a transaction, has the engine run it, renders its answer and records it (record.go).
 // [Limiter.DecideBatch] shows these steps, and periods.go explains how a request finds its period.
 //
-// The methods for operators, such as [Limiter.SetOverrides] and [Limiter.Usage], only forward (forward.go).
+// The methods for operators, such as [Limiter.SetOverrides] and [Limiter.Usage], only forward (customers.go).
 package limiter
 
 import (
 	"cmp"
 	"log/slog"
-	"net/netip"
 	"sync/atomic"
 	"time"
 
@@ -35,7 +34,7 @@ type Config struct {
 
 	// Changed is called after a new policy, and after an edit of a calendar by any node. The notices
 	// say what that does to counts. It may be nil, and must not change the policy.
-	Changed func([]PolicyEdit)
+	Changed func([]engine.PolicyEdit)
 
 	Log *slog.Logger // of changes to overrides, notices, and warnings about requests; default: none
 
@@ -49,15 +48,15 @@ type Limiter struct {
 	customers *customers.Service
 	texts     catalogue
 	notified  func(Event) // may be nil
-	observer  atomic.Pointer[observers]
+	observer  atomic.Pointer[Observer]
 
-	checks      Outcomes
+	checks      engine.Outcomes
 	blocked     atomic.Uint64
 	rejections  rejections
 	longPeriods atomic.Bool
 }
 
-// New returns a limiter that decides by the policy.
+// New returns a limiter that decides by the policy. Call it before the cluster opens.
 func New(config Config) (*Limiter, error) {
 	texts, err := loadCatalogue()
 	if err != nil {
@@ -77,22 +76,23 @@ func New(config Config) (*Limiter, error) {
 	return &Limiter{engine: e, customers: customers.New(e), texts: texts, notified: config.Notify}, nil
 }
 
-// Caller returns the hash by which operators see a caller.
-func (l *Limiter) Caller(c *policy.Caller) (uint64, error) {
-	return l.Policy().Caller(l.engine.Keys, c)
-}
+// Engine returns the policy in force with its statistics, and the way to the counts.
+func (l *Limiter) Engine() *engine.Engine { return l.engine }
 
-// Subnet returns the hash by which operators block the /24 of an IPv4 address, or the /48 of an IPv6 address.
-func (l *Limiter) Subnet(addr netip.Addr) uint64 { return l.engine.Keys.Subnet(addr) }
+// CustomerService returns what operators ask about customers.
+func (l *Limiter) CustomerService() *customers.Service { return l.customers }
+
+// Policy returns the policy in force.
+func (l *Limiter) Policy() *policy.Policy { return l.engine.Policy() }
+
+// SetPolicy decides every later request by the policy, see [engine.Engine.SetPolicy].
+func (l *Limiter) SetPolicy(p *policy.Policy) { l.engine.SetPolicy(p) }
 
 // CheckOutcomes returns the counters of limits that callers bring along.
-func (l *Limiter) CheckOutcomes() *Outcomes { return &l.checks }
+func (l *Limiter) CheckOutcomes() *engine.Outcomes { return &l.checks }
 
 // ChecksLongPeriods reports whether a caller has brought along a period of a day or more.
 func (l *Limiter) ChecksLongPeriods() bool { return l.longPeriods.Load() }
 
 // Blocked returns how many requests were refused because their caller is blocked.
 func (l *Limiter) Blocked() uint64 { return l.blocked.Load() }
-
-// WantedPrimary returns the primary that the node's configuration names, or "".
-func (l *Limiter) WantedPrimary() string { return l.engine.Cluster.WantedPrimary() }

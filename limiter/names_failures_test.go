@@ -36,7 +36,7 @@ func (c *crowd) run(d time.Duration) {
 		time.Sleep(2 * time.Second)
 		var nodes sync.WaitGroup
 		for _, l := range c.Limiters {
-			nodes.Go(func() { l.TidyNames(c.T.Context(), false) })
+			nodes.Go(func() { l.Engine().TidyNames(c.T.Context()) })
 		}
 		nodes.Wait()
 	}
@@ -120,7 +120,7 @@ func TestRefundedStrangersLeaveNoGapInARollingRestart(t *testing.T) {
 			c.SetState(name, ring.Leaving)
 			c.flood(220)
 			c.use(i, "monthly", name, 7)
-			c.Limiters[i].TidyNames(t.Context(), true)
+			c.Limiters[i].Engine().SettleNames(t.Context())
 			c.SetState(name, ring.Active)
 			c.run(2 * time.Second)
 		}
@@ -148,7 +148,7 @@ func TestNoNameIsRemovedDuringARestore(t *testing.T) {
 		c.tidyAfter(0)
 		same(t, "names after a sweep", c.names().Records, 200)
 		same(t, "a purge", c.purge(), 0)
-		_, why := c.Next().PurgeNames(t.Context(), true)
+		_, why := c.Next().Engine().PurgeNames(t.Context(), true)
 		same(t, "its reason", why, "a restore is running, and its counts arrive after their names; try again when it has ended")
 		close(resume)
 		restoring.Wait()
@@ -296,7 +296,7 @@ func (s *mishaps) play(seed uint64) {
 		s.SetState(name, ring.Leaving)
 		s.step()
 		s.checkAt(s.random.IntN(len(s.Limiters)), seed)
-		s.Limiters[node].TidyNames(s.T.Context(), true)
+		s.Limiters[node].Engine().SettleNames(s.T.Context())
 		s.SetState(name, ring.Active)
 	case 1:
 		s.steps = append(s.steps, "cut "+name+" off, unnoticed by gossip")

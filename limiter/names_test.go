@@ -41,7 +41,7 @@ func (c *crowd) invent(n int) {
 func (c *crowd) tidyAfter(d time.Duration) {
 	time.Sleep(d)
 	for _, l := range c.Limiters {
-		l.TidyNames(c.T.Context(), false)
+		l.Engine().TidyNames(c.T.Context())
 	}
 	time.Sleep(200 * time.Millisecond)
 }
@@ -49,7 +49,7 @@ func (c *crowd) tidyAfter(d time.Duration) {
 func (c *crowd) names() records.Size { return c.Clusters[0].Records().Size(records.Names) }
 
 func (c *crowd) purge() (removed int) {
-	removed, _ = c.Next().PurgeNames(c.T.Context(), false)
+	removed, _ = c.Next().Engine().PurgeNames(c.T.Context(), false)
 	return removed
 }
 
@@ -112,7 +112,7 @@ func TestNodeThatStopsReportsItsWaitingNames(t *testing.T) {
 	withCrowd(t, func(t *testing.T, c *crowd) {
 		c.invent(200)
 		decideText(t, c.Limiters[0], `"buckets":["monthly"],"params":{"org":"acme"}`)
-		c.Limiters[0].TidyNames(t.Context(), true)
+		c.Limiters[0].Engine().SettleNames(t.Context())
 		same(t, "gaps", fmt.Sprint(c.Limiters[1].UsageGaps(false)), "[monthly]")
 		c.On("03-01")
 		same(t, "after the next period", c.gaps(), "[] []")
@@ -145,7 +145,7 @@ func TestTakeThatRacesWithARemovalStaysListed(t *testing.T) {
 				decideText(t, c.Limiters[i%3], fmt.Sprintf(`"buckets":["monthly"],"params":{"org":"%d"}`, i+1))
 			})
 		}
-		removed, _ := c.Next().PurgeNames(t.Context(), false)
+		removed, _ := c.Next().Engine().PurgeNames(t.Context(), false)
 		c.tidyAfter(0)
 		takes.Wait()
 		list, _ := c.Next().Usage(t.Context(), limiter.UsageQuery{})

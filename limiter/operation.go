@@ -78,7 +78,7 @@ func (c *operationCall) conclude(p *engine.InForce, request *policy.OperationReq
 			t.refused = &customers.Refused{Reason: d.Reason, Bucket: rule.Label, Check: &c.Checks[refusal], From: from}
 			t.refused.SetKey(rule.Key, rule.KeyParams, c.params)
 		}
-		c.record(&t, func(i int) *Outcomes { return p.OperationOutcomes(plan.Checks[i].Rule) })
+		c.record(&t, func(i int) *engine.Outcomes { return p.OperationOutcomes(plan.Checks[i].Rule) })
 	}
 	return d
 }
@@ -224,7 +224,7 @@ func (c *operationCall) slowMode() *slowMode {
 		}
 	}
 	if s.wait > 0 {
-		s.nextAt = c.Instant(s.wait.duration())
+		s.nextAt = c.instant(s.wait.duration())
 	}
 	return s
 }

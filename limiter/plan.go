@@ -57,7 +57,7 @@ func (l *Limiter) blockedFor(plan *policy.Plan, from *policy.Caller) time.Durati
 	isAddress := plan.Caller != 0 && from.Account == ""
 	if isAddress && l.engine.Cluster.HasBlocks() {
 		addr, _ := clientip.Parse(from.IP)
-		blocked = max(blocked, l.engine.Cluster.Blocked(l.Subnet(addr)))
+		blocked = max(blocked, l.engine.Cluster.Blocked(l.customers.Subnet(addr)))
 	}
 	if plan.BlockedUntil != 0 {
 		blocked = max(blocked, time.Unix(0, plan.BlockedUntil).Sub(plan.Now))

@@ -95,7 +95,7 @@ buckets: {"a::org": {limit: 5, period: day, key: [account], optional: true, repo
 routes: {GET /:org: ["a::org"]}`
 	synctest.Test(t, func(t *testing.T) {
 		l, _, _ := limitertest.Start(t, fmt.Sprintf(rules, false), "n1")
-		effect := l.Effects().OfPolicy(t.Context(), limitertest.Parse(t, fmt.Sprintf(rules, true)))
+		effect := l.CustomerService().Previewer.OfPolicy(t.Context(), limitertest.Parse(t, fmt.Sprintf(rules, true)))
 		same(t, "warnings", strings.Join(effect.Warnings, "; "),
 			"GET /:org: requests that name this route instead of a path must send params.org for a::org")
 	})
@@ -128,7 +128,7 @@ func TestPreviewOfEnforcingSaysThatAPenaltyCanOutlastItsPeriod(t *testing.T) {
 		s.Take(2, "posts", "acme", "")
 		s.Clock.Advance(2 * time.Minute)
 		enforced := "version: 1\nbuckets: {posts: {key: [params.org], " + fields + "}}"
-		same(t, "harmless", s.Next().Effects().OfPolicy(t.Context(), limitertest.Parse(t, enforced)).IsHarmless(), false)
+		same(t, "harmless", s.Next().CustomerService().Previewer.OfPolicy(t.Context(), limitertest.Parse(t, enforced)).IsHarmless(), false)
 		s.Edit(enforced)
 		same(t, "allowed", s.Take(1, "posts", "acme", ""), 0)
 	})
@@ -141,9 +141,9 @@ func TestPreviewOfEnforcingIsHarmlessOnceEarlierPenaltiesHaveEnded(t *testing.T)
 		s.Clock.Advance(23*time.Hour + 30*time.Minute)
 		s.Take(2, "posts", "acme", "")
 		s.Clock.Advance(45 * time.Minute)
-		same(t, "during the penalty", s.Next().Effects().OfPolicy(t.Context(), enforced).IsHarmless(), false)
+		same(t, "during the penalty", s.Next().CustomerService().Previewer.OfPolicy(t.Context(), enforced).IsHarmless(), false)
 		s.Clock.Advance(time.Hour)
-		same(t, "after it", s.Next().Effects().OfPolicy(t.Context(), enforced).IsHarmless(), true)
+		same(t, "after it", s.Next().CustomerService().Previewer.OfPolicy(t.Context(), enforced).IsHarmless(), true)
 	})
 }
 
@@ -167,7 +167,7 @@ func TestPreviewDoesNotTakeANameFromBeforeReportForEverybody(t *testing.T) {
 		takeOn(s, "GET /x/:org")
 		s.Edit(sharedByPaths("true"))
 		lower := strings.Replace(sharedByPaths("true"), "limit: 9", "limit: 2", 1)
-		same(t, "locked out", s.Next().Effects().OfPolicy(t.Context(), limitertest.Parse(t, lower)).LockedOut, 0)
+		same(t, "locked out", s.Next().CustomerService().Previewer.OfPolicy(t.Context(), limitertest.Parse(t, lower)).LockedOut, 0)
 		s.Edit(lower)
 		same(t, "the next request", takeOn(s, "GET /x/:org"), "")
 	})

@@ -84,7 +84,7 @@ func TestWhyDoesNotClaimToListThePenaltiesOfApplications(t *testing.T) {
 
 // waitOfRefusal returns the seconds for which weir why says that ann's only refusal would recur.
 func waitOfRefusal(t *testing.T, l *limiter.Limiter) float64 {
-	refusals := l.Refusals(t.Context(), l.Owner(&policy.Caller{Account: "ann"}))
+	refusals := l.CustomerService().Refusals(t.Context(), l.CustomerService().Owner(&policy.Caller{Account: "ann"}))
 	if len(refusals) != 1 {
 		t.Fatalf("got the refusals %+v, want one", refusals)
 	}

@@ -40,7 +40,7 @@ func (n *Node) reportFault(kind faults.Kind, text string) {
 
 // check looks for faults, and erases old refusals. It runs every two seconds, and must not wait for a file.
 func (n *Node) check(ctx context.Context) {
-	n.limiter.EraseRefusals()
+	n.limiter.CustomerService().EraseRefusals()
 	n.checkMembers()
 	n.checkExpected()
 	n.checkPrimary()
@@ -54,14 +54,10 @@ func (n *Node) check(ctx context.Context) {
 	n.checkWebhook()
 	n.checkClock(ctx)
 	n.checkPeriods()
-	n.limiter.CompareCalendars(ctx)
 }
 
 // overloaded is true while calls wait long in the front's queue, and a little longer, so that it does not flap.
-func (n *Node) overloaded() bool {
-	front, ok := n.front.(queueing)
-	return ok && front.Overloaded(timing.OverloadedFor)
-}
+func (n *Node) overloaded() bool { return n.front.Overloaded(timing.OverloadedFor) }
 
 func (n *Node) checkLoad() {
 	text := ""

@@ -19,18 +19,13 @@ type Front interface {
 	// last tokens stay in force.
 	SetTokens(file []byte) error
 
+	// CheckPolicy returns an error if the front cannot work with a policy.
+	CheckPolicy(*policy.Policy) error
+	// Overloaded reports whether a call has waited long for its turn, within that time before now.
+	Overloaded(within time.Duration) bool
+
 	Drain() // continues to answer, but reports that the node is not ready
 	Close(ctx context.Context) error
-}
-
-// queueing is a front whose calls wait for their turn.
-type queueing interface {
-	Overloaded(within time.Duration) bool // a call has waited long in that time before now
-}
-
-// demanding is a front that cannot work with every policy.
-type demanding interface {
-	CheckPolicy(*policy.Policy) error
 }
 
 // Listeners are the ports of a front, with TLS if the node has a certificate.
@@ -42,8 +37,10 @@ type Listeners struct {
 // noFront is the front of a node that only its own program uses.
 type noFront struct{}
 
-func (noFront) Serve(Listeners)             {}
-func (noFront) SetReady()                   {}
-func (noFront) SetTokens([]byte) error      { return nil }
-func (noFront) Drain()                      {}
-func (noFront) Close(context.Context) error { return nil }
+func (noFront) Serve(Listeners)                  {}
+func (noFront) SetReady()                        {}
+func (noFront) SetTokens([]byte) error           { return nil }
+func (noFront) CheckPolicy(*policy.Policy) error { return nil }
+func (noFront) Overloaded(time.Duration) bool    { return false }
+func (noFront) Drain()                           {}
+func (noFront) Close(context.Context) error      { return nil }

@@ -96,7 +96,7 @@ func TestHangingFileIsAFaultAndHoldsUpNothingElse(t *testing.T) {
 	_, err = n.ReloadPolicy()
 	same(t, "reload", fmt.Sprint(err), "this node "+board.Text(faults.Policy))
 	n.Reload()
-	same(t, "reloads of the policy", fmt.Sprint(n.limiter.Reloads().Applied.Load()), "0")
+	same(t, "reloads of the policy", fmt.Sprint(n.limiter.Engine().Reloads.Applied.Load()), "0")
 
 	front.overloaded.Store(true)
 	replaceFile(t, c.Credentials.Tokens, "new")

@@ -105,7 +105,7 @@ type Node struct {
 	certificates *certificates // nil without TLS
 
 	checkTimer          periodic
-	namesTimer          periodic // apart from the checks, because a search of the names can take seconds
+	maintenance         periodic // of the engine
 	fullness            fullness
 	attendance          attendance
 	forecast            forecast

@@ -12,7 +12,7 @@ import (
 // customer, because the log shows it.
 func (n *Node) checkOverrides() string {
 	text := ""
-	if inert := n.limiter.Effects().Inert(); inert.Count > 0 {
+	if inert := n.limiter.CustomerService().Previewer.Inert(); inert.Count > 0 {
 		text = fmt.Sprintf("has %s that its policy cannot apply, so customers may have the wrong limits (%s). "+
 			"Put the name back into the policy, or change the overrides; weir override list marks them",
 			english.Plural(int64(inert.Count), "inert override"), inert.First[0].Cause)

@@ -57,7 +57,7 @@ func TestDomainsFollowTheirDirectory(t *testing.T) {
 				known += name
 			}
 		}
-		same(t, step.domains, fmt.Sprintf("%s, %d applied, fault %t", known, n.limiter.Reloads().Applied.Load(), n.cluster.Faults().Has(faults.Policy)), step.want)
+		same(t, step.domains, fmt.Sprintf("%s, %d applied, fault %t", known, n.limiter.Engine().Reloads.Applied.Load(), n.cluster.Faults().Has(faults.Policy)), step.want)
 		same(t, "announced hash", n.Self().Policy, p.Hash())
 	}
 	same(t, "hash of the first files", n.limiter.Policy().Hash(), n.config.Policy.Hash())

@@ -139,13 +139,18 @@ type periodic struct {
 }
 
 func (p *periodic) start(every time.Duration, f func(context.Context)) {
-	ctx, cancel := context.WithCancel(context.Background())
-	p.cancel = cancel
-	p.worker.Go(func() {
+	p.run(func(ctx context.Context) {
 		for wait(ctx, every); ctx.Err() == nil; wait(ctx, every) {
 			f(ctx)
 		}
 	})
+}
+
+// run is start for a function that repeats its work itself, until its context ends.
+func (p *periodic) run(f func(context.Context)) {
+	ctx, cancel := context.WithCancel(context.Background())
+	p.cancel = cancel
+	p.worker.Go(func() { f(ctx) })
 }
 
 // stop waits until the function does not run any more.

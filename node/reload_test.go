@@ -47,7 +47,7 @@ func TestPolicyFileIsReadWhenItChanges(t *testing.T) {
 		for range times {
 			_, _ = policy.reload(false)
 		}
-		r := n.limiter.Reloads()
+		r := &n.limiter.Engine().Reloads
 		now := fmt.Sprintf("%d applied, %d refused", r.Applied.Load(), r.Refused.Load())
 		if n.cluster.Faults().Has(faults.Policy) {
 			now += ", a fault"

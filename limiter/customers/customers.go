@@ -17,13 +17,15 @@ import (
 	"weir/limiter/engine"
 )
 
-// Service answers the operators of one node. It is safe for concurrent use. Package limiter forwards to most of its
-// methods, and documents them for programs.
+// Service answers the operators of one node. It is safe for concurrent use. Package limiter forwards to some of its
+// methods, and documents those for programs.
 type Service struct {
 	History   *history.Log // names customers by [Service.SubjectHash]
 	Previewer *preview.Previewer
 
-	ShowsAccounts atomic.Bool // refusals keep their accounts in clear text
+	// ShowsAccounts lets operators see the accounts of refused and busy callers, instead of only their hashes. The node
+	// keeps them in memory for ten minutes.
+	ShowsAccounts atomic.Bool
 
 	engine        *engine.Engine
 	refusals      *refusalLog
@@ -31,12 +33,13 @@ type Service struct {
 	blockedParams sync.Map    // the subjects that have an override with BlockName
 }
 
-// New returns the service of an engine.
+// New returns the service of an engine. It takes part in restores, so call New before the cluster opens.
 func New(e *engine.Engine) *Service {
 	sv := &Service{engine: e, refusals: newRefusalLog(), shadows: newRefusalLog()}
 	sv.History = history.New(e.Cluster.Records(), e.Now, sv.writeHistory)
 	sv.Previewer = preview.New(e, InertParts)
 	e.Cluster.Records().Watch(records.Overrides, sv.noteParamBlocks)
+	e.Cluster.Backups().SetLimiter(restorer{sv})
 	return sv
 }
 

@@ -3,14 +3,24 @@ package customers
 // Logs, the history and the refusal log name a customer by a keyed hash, because the value of a param may be a secret.
 
 import (
+	"net/netip"
+
 	"weir/internal/fair"
 	"weir/policy"
 )
 
+// Caller returns the hash by which operators see a caller.
+func (sv *Service) Caller(c *policy.Caller) (uint64, error) {
+	return sv.engine.Policy().Caller(sv.engine.Keys, c)
+}
+
+// Subnet returns the hash by which operators block the /24 of an IPv4 address, or the /48 of an IPv6 address.
+func (sv *Service) Subnet(addr netip.Addr) uint64 { return sv.engine.Keys.Subnet(addr) }
+
 // Owner returns the hash of an account or an address, for [Service.Refusals].
 func (sv *Service) Owner(c *policy.Caller) uint64 { return sv.engine.Policy().Owner(sv.engine.Keys, c) }
 
-// Value returns the hash of a param or a descriptor's entry, for a [Search].
+// Value returns the hash of a param or a descriptor's entry, for a [Search]. The key of a check is a value without name.
 func (sv *Service) Value(name, value string) uint64 {
 	return sv.engine.Keys.Values(policy.Entry{Key: name, Value: value})
 }

@@ -136,7 +136,7 @@ func TestOverrideWithTheSameTermsKeepsItsPlace(t *testing.T) {
 			stored := s.Next().Overrides(acme)[0]
 			same(t, "the earlier override", fmt.Sprint(stored.Name, stored.Flags, stored.By, stored.At), fmt.Sprint("plan", flags, "cron", first))
 			same(t, "its reason", stored.Reason, reason)
-			same(t, "the history", l.History().Of(l.SubjectHash(acme))[0].Reason, reason)
+			same(t, "the history", l.CustomerService().History.Of(l.CustomerService().SubjectHash(acme))[0].Reason, reason)
 			same(t, "allowed", s.Take(1, "monthly", "acme", ""), 1)
 		}
 		set("event 2", "A", "B")

@@ -5,9 +5,9 @@ import (
 	"testing/synctest"
 
 	"weir/limiter"
-	"weir/tests/kit/limitertest"
-
+	"weir/limiter/customers"
 	"weir/policy"
+	"weir/tests/kit/limitertest"
 )
 
 func TestSearchFindsDescriptorWithoutKeepingItsValue(t *testing.T) {
@@ -16,11 +16,11 @@ func TestSearchFindsDescriptorWithoutKeepingItsValue(t *testing.T) {
 		for range 3 {
 			l.DecideDescriptors(t.Context(), "shop", []policy.Descriptor{{Entries: []policy.Entry{{Key: "k", Value: "secret"}}, Hits: 1}})
 		}
-		same(t, "refusals of another value", len(l.Search(t.Context(), limiter.Search{Values: []uint64{l.Value("k", "other")}})), 0)
-		found := l.Search(t.Context(), limiter.Search{Values: []uint64{l.Value("k", "secret")}})
+		same(t, "refusals of another value", len(l.CustomerService().Search(t.Context(), customers.Search{Values: []uint64{l.CustomerService().Value("k", "other")}})), 0)
+		found := l.CustomerService().Search(t.Context(), customers.Search{Values: []uint64{l.CustomerService().Value("k", "secret")}})
 		if len(found) != 1 {
 			t.Fatal(found)
 		}
-		same(t, "refusal", found[0], limiter.Refusal{Reason: limiter.ReasonBucket, Bucket: "shop k", Count: 1, First: limitertest.Noon, Last: limitertest.Noon, RetryAfter: 1800})
+		same(t, "refusal", found[0], customers.Refusal{Reason: limiter.ReasonBucket, Bucket: "shop k", Count: 1, First: limitertest.Noon, Last: limitertest.Noon, RetryAfter: 1800})
 	})
 }

@@ -14,11 +14,8 @@ import (
 	"weir/policy"
 )
 
-// ServeRestores makes the cluster hand over the note of a backup, which has its calendars and former windows,
-// and the names that a restore brings. Call it before the cluster is opened.
-func (sv *Service) ServeRestores() { sv.engine.Cluster.Backups().SetLimiter(restorer{sv}) }
-
-// restorer is the limiter's part in the cluster's backups and restores.
+// restorer gets from the cluster the note of a backup, which has its calendars and former windows, and the names that
+// a restore brings.
 type restorer struct{ *Service }
 
 func (sv restorer) MergeNote(note string) string {

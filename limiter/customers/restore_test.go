@@ -67,7 +67,7 @@ func withRestorer(t *testing.T, f func(*testing.T, *restorer)) {
 			customers.New(engine.New(p, engine.Config{
 				Keys: limitertest.Keys, Cluster: c, Now: clock.Now, Log: slog.New(slog.DiscardHandler),
 				NewStore: func() txn.Store { return replaceableStore{c.NewStore(), &r.fault} },
-			})).ServeRestores()
+			}))
 		}})
 		f(t, r)
 	})

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weir/limiter"
+	"weir/limiter/customers"
 	"weir/policy"
 	"weir/tests/kit/limitertest"
 )
@@ -57,13 +58,13 @@ buckets:
 			}
 		}
 		want := map[string]string{"search": "120 2m0s", "minute": "3600 1h0m0s", "plain": "60 not blocked"}
-		describe := func(retryAfter float64, r limiter.Refusal) string {
+		describe := func(retryAfter float64, r customers.Refusal) string {
 			if r.BlockedUntil.IsZero() {
 				return fmt.Sprint(retryAfter, " not blocked")
 			}
 			return fmt.Sprint(retryAfter, " ", r.BlockedUntil.Sub(limitertest.Noon))
 		}
-		refusals := l.Refusals(t.Context(), l.Owner(&policy.Caller{Account: "1"}))
+		refusals := l.CustomerService().Refusals(t.Context(), l.CustomerService().Owner(&policy.Caller{Account: "1"}))
 		same(t, "refusals", len(refusals), 3)
 		for _, r := range refusals {
 			same(t, "the refusal by "+r.Bucket, describe(r.RetryAfter, r), want[r.Bucket])
@@ -72,7 +73,7 @@ buckets:
 		same(t, "error", err, nil)
 		same(t, "limits", len(standings), 3)
 		for _, s := range standings {
-			same(t, "the limit of "+s.Bucket, describe(s.RetryAfter, limiter.Refusal{BlockedUntil: s.BlockedUntil}), want[s.Bucket])
+			same(t, "the limit of "+s.Bucket, describe(s.RetryAfter, customers.Refusal{BlockedUntil: s.BlockedUntil}), want[s.Bucket])
 			same(t, "used of "+s.Bucket, s.Used, 1)
 		}
 	})

@@ -39,7 +39,7 @@ func TestUsageListsTheRunningAndThePreviousPeriod(t *testing.T) {
 		s.On("03-01")
 		same(t, "February, later", s.Usage(ofLastMonth), "[org:acme] 1/105 02-01 to 03-01")
 		s.On("04-05")
-		uses := s.Limiters[0].Bounds()
+		uses := s.Limiters[0].CustomerService().Bounds()
 		same(t, "names", uses[slices.IndexFunc(uses, func(u bounds.Use) bool { return u.Bound == bounds.Customers })].Held, 0)
 
 		for want, q := range map[string]limiter.UsageQuery{
@@ -103,7 +103,7 @@ func TestInventedNamesDisplaceNoCustomer(t *testing.T) {
 		const listed = "[org:old] 1/100 01-01 to 02-01; [org:acme] 1/1000 01-01 to 02-01"
 		same(t, "full", s.Usage(limiter.UsageQuery{Above: 0.01})+fmt.Sprint(s.Next().NamesAreFull()), listed+"true")
 		same(t, "without a name", s.Ask("monthly", "new", `"billing_day":9`), "2/100 until 02-01 00:00")
-		purged, _ := s.Next().PurgeNames(t.Context(), false)
+		purged, _ := s.Next().Engine().PurgeNames(t.Context(), false)
 		same(t, "purged", fmt.Sprint(purged, s.Next().NamesAreFull()), "399 false")
 	})
 }

@@ -38,16 +38,13 @@ const (
 	learnAttempts    = 3
 )
 
-// ServeCalendars makes the cluster answer other nodes' queries about calendars. Call it before the
-// cluster is opened.
-func (e *Engine) ServeCalendars() {
-	calendarsQuery.Handle(e.Cluster, e.answerCalendars)
-	digestQuery.Handle(e.Cluster, func(context.Context, string) (string, error) { return e.InForce().digest(), nil })
-}
-
 func (f *InForce) digest() string {
 	sum := sha256.Sum256([]byte(f.book))
 	return string(sum[:16])
+}
+
+func (e *Engine) answerDigest(context.Context, string) (string, error) {
+	return e.InForce().digest(), nil
 }
 
 func (e *Engine) answerCalendars(_ context.Context, book calendar.Book) (calendar.Book, error) {
@@ -71,8 +68,8 @@ func (e *Engine) LearnCalendars(ctx context.Context) {
 	e.compared = e.Now()
 }
 
-// CompareCalendars catches up with edits that this node or another one has missed. Call it every few
-// seconds. It sends nothing while no calendar was edited and all members have the same policy.
+// CompareCalendars catches up with edits that this node or another one has missed. It sends
+// nothing while no calendar was edited and all members have the same policy.
 func (e *Engine) CompareCalendars(ctx context.Context) {
 	if e.prolongAgain() && e.mayDiffer(ctx) {
 		e.adopt(ctx, e.exchangeCalendars(ctx), false, nil)

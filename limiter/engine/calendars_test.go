@@ -7,11 +7,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/limiter"
-	"weir/tests/kit/limitertest"
-
 	"weir/leaky"
+	"weir/limiter"
+	"weir/limiter/customers"
 	"weir/policy"
+	"weir/tests/kit/limitertest"
 )
 
 func monthly(t *testing.T, fields string) *policy.Policy {
@@ -46,7 +46,7 @@ func expect(e *limitertest.Nodes, r policy.Request, want ...string) {
 
 func notices(l *limiter.Limiter) string {
 	var texts []string
-	for _, n := range l.PolicyEdits() {
+	for _, n := range l.Engine().Edits() {
 		texts = append(texts, n.Bucket+" "+n.Text)
 	}
 	return strings.Join(texts, "\n")
@@ -90,7 +90,7 @@ func TestNodesThatMissedEachOtherConverge(t *testing.T) {
 		e.Network.Reconnect("c")
 		time.Sleep(5 * time.Second)
 		expect(e, policy.Request{}, "6 until 02-15T00", "6 until 02-15T00", "0 until 02-15T00")
-		e.Limiters[2].CompareCalendars(t.Context())
+		e.Limiters[2].Engine().CompareCalendars(t.Context())
 		expect(e, policy.Request{}, "6 until 02-15T00")
 	})
 }
@@ -102,17 +102,17 @@ func TestNodesReturnToTheirCalendarOnceNoneHasTheEditedOne(t *testing.T) {
 		decide(e, a, policy.Request{}, 6)
 		e.On("01-20")
 		a.SetPolicy(monthly(t, "starts: 15"))
-		b.CompareCalendars(t.Context())
+		b.Engine().CompareCalendars(t.Context())
 		expect(e, policy.Request{}, "6 until 02-15T00")
 
 		a.SetPolicy(limitertest.Parse(t, "version: 1\nbuckets: {other: {limit: 1, window: 1s}}"))
 		e.Limiters = e.Limiters[1:]
 		e.Network.Isolate("a")
-		b.CompareCalendars(t.Context())
+		b.Engine().CompareCalendars(t.Context())
 		e.Network.Reconnect("a")
 		time.Sleep(5 * time.Second)
 		expect(e, policy.Request{}, "6 until 02-15T00") // a was silent, and might have had it
-		b.CompareCalendars(t.Context())
+		b.Engine().CompareCalendars(t.Context())
 		expect(e, policy.Request{}, "6 until 02-01T00")
 	})
 }
@@ -126,7 +126,7 @@ func TestCountsOfASilentNodeLiveUntilTheNewEnd(t *testing.T) {
 		expect(e, policy.Request{}, "6 until 02-01T00", "6 until 02-15T00")
 		e.On("02-01")
 		for _, l := range e.Limiters[1:] {
-			l.CompareCalendars(t.Context())
+			l.Engine().CompareCalendars(t.Context())
 		}
 		e.On("02-10")
 		expect(e, policy.Request{}, "0 until 03-01T00", "6 until 02-15T00")
@@ -142,7 +142,7 @@ func TestRefusalsWaitForTheNewEnd(t *testing.T) {
 			decide(e, a, r, 10)
 			decide(e, a, r, 1)
 			wait := func() time.Duration {
-				return time.Duration(a.Search(t.Context(), limiter.Search{Bucket: "m"})[0].RetryAfter) * time.Second
+				return time.Duration(a.CustomerService().Search(t.Context(), customers.Search{Bucket: "m"})[0].RetryAfter) * time.Second
 			}
 			a.SetPolicy(monthly(t, "starts: 15, zone: Etc/GMT+2"))
 			same(t, "wait", wait(), map[bool]time.Duration{true: 26*24 + 2, false: 5*24 + 2}[r.BillingDay == nil]*time.Hour)

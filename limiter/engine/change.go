@@ -18,7 +18,11 @@ type Reloads struct {
 	ChangedAt atomic.Int64 // Unix nanoseconds at which a different policy was last applied; 0 if none was
 }
 
-// SetPolicy puts a policy in force. Only one goroutine may call it at a time.
+// SetPolicy decides every later request by the policy. Units that are spent stay spent, see
+// [policy.Policy.After]. Only one goroutine may call it at a time.
+//
+// If the policy has periods, SetPolicy first asks the other nodes for their calendars, and afterwards
+// tells them of an edit. It waits up to a second for each.
 func (e *Engine) SetPolicy(p *policy.Policy) {
 	ctx := context.Background()
 	var peers peerCalendars

@@ -10,6 +10,7 @@
 package engine
 
 import (
+	"context"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -64,7 +65,7 @@ type Engine struct {
 	compared time.Time    // when the calendars were last learned or compared; zero before
 }
 
-// New returns an engine with a policy in force.
+// New returns an engine with a policy in force. It answers the queries of other nodes, so call New before the cluster opens.
 func New(p *policy.Policy, config Config) *Engine {
 	e := &Engine{Config: config, store: config.NewStore()}
 	e.executors.New = func() any { return txn.NewExecutor(e.NewStore()) }
@@ -75,7 +76,32 @@ func New(p *policy.Policy, config Config) *Engine {
 	e.watchDrops()
 	e.watchOverrides()
 	e.Cluster.Room().SetRefuse(p.OnFull == policy.FullRefuse)
+	calendarsQuery.Handle(e.Cluster, e.answerCalendars)
+	digestQuery.Handle(e.Cluster, e.answerDigest)
+	proposeQuery.Handle(e.Cluster, e.answerProposals)
+	admitQuery.Handle(e.Cluster, e.answerAdmit)
+	droppedQuery.Handle(e.Cluster, e.answerDropped)
+	settleQuery.Handle(e.Cluster, e.answerSettle)
 	return e
+}
+
+// Maintain does the engine's periodic work until the context ends, with a pause before each round. Calendars and names
+// have a goroutine each, because a search of the names can take seconds.
+func (e *Engine) Maintain(ctx context.Context, pause time.Duration) {
+	var workers sync.WaitGroup
+	for _, work := range []func(context.Context){e.CompareCalendars, e.TidyNames} {
+		workers.Go(func() {
+			for {
+				select {
+				case <-ctx.Done():
+					return
+				case <-time.After(pause):
+					work(ctx)
+				}
+			}
+		})
+	}
+	workers.Wait()
 }
 
 // Arrival returns what a policy needs to plan a request. The method and the target are empty unless a proxy asks.

@@ -10,6 +10,21 @@ package engine
 //     So it does if a full node drops a reported count (names_drops.go), or has no capacity for one.
 //
 // A count can read 0 although it is not, as during a split. One function says when that may be so (names_doubt.go).
+//
+// Only /v1/decide and forward auth record names. A name is unused if its customer has neither an override nor usage in
+// either period, as after an outsider's refunded requests. From seven eighths of the bound for names on, the nodes
+// remove unused ones. The names of a bucket that is no longer reported stay until they expire. A name stays for one
+// further period and three hours, so a reported minute has up to 182 for each customer.
+//
+// Beyond the bound, limits still apply, and customers with an override or a name in the previous period are still
+// listed. Other names wait for 30 seconds, and are then left out.
+//
+// While members are missing, join or leave, counts are lost, or a restore runs, a customer's count may wrongly read 0.
+// So nodes then remove no names, and waiting names do not expire. A purge still removes unused names, unless counts are
+// lost or a restore runs.
+//
+// A node that crashes loses its waiting names, and those of its last tenth of a second, or of the last second if all
+// nodes crash at once. Such customers keep their counts, and are listed from their next request on.
 
 import (
 	"context"
@@ -90,18 +105,10 @@ func expiryOf(b *policy.Bucket, n names.Name) time.Time {
 	return n.Expiry(b.Period.Length() + calendar.LongestShift)
 }
 
-// TidyNames looks up dropped and lost counts, removes unused names if that is due, and records those that wait. With last,
-// none waits any longer, and none is removed. Calls must not overlap.
-func (e *Engine) TidyNames(ctx context.Context, last bool) {
+// TidyNames looks up dropped and lost counts, removes unused names if that is due, and records those that wait. Calls
+// must not overlap.
+func (e *Engine) TidyNames(ctx context.Context) {
 	e.lookUpDrops(ctx)
-	if last {
-		e.admitNames(ctx, e.waiting.list())
-		e.endWaiting()
-		if e.reports() {
-			e.Cluster.FlushNotes(ctx) // the node then hands over what has not arrived
-		}
-		return
-	}
 	e.watchLosses(ctx)
 	e.sweepNames(ctx)
 	began := time.Now()
@@ -111,6 +118,17 @@ func (e *Engine) TidyNames(ctx context.Context, last bool) {
 	e.admitNames(ctx, e.waiting.list())
 	if e.isUnsettled() { // the same names may wait for hours, so a node rests between long looks
 		e.waiting.restsUntil = began.Add(min(20*time.Since(began), mergeTime))
+	}
+}
+
+// SettleNames records the names that wait, or else that lists lack them. A node calls it before it leaves, after
+// [Engine.Maintain] has returned.
+func (e *Engine) SettleNames(ctx context.Context) {
+	e.lookUpDrops(ctx)
+	e.admitNames(ctx, e.waiting.list())
+	e.endWaiting()
+	if e.reports() {
+		e.Cluster.FlushNotes(ctx) // the node then hands over what has not arrived
 	}
 }
 

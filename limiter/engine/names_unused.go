@@ -49,24 +49,28 @@ func (e *Engine) sweepNames(ctx context.Context) {
 }
 
 // PurgeNames removes the unused names for an operator, or only counts them. If there are names but it finds none to remove,
-// it says why.
-func (e *Engine) PurgeNames(ctx context.Context, dryRun bool) (removed int, whyNone string, err error) {
+// it says why, in a text for people. Call it after [weir/cluster.Cluster.Purge], to make room for new customers.
+func (e *Engine) PurgeNames(ctx context.Context, dryRun bool) (removed int, whyNone string) {
 	e.settleDrops(ctx) // a purge has just dropped counts, and their gaps must outlast a crash
 	found := e.findUnused(ctx, byOperator)
 	if !dryRun {
-		if err := e.removeNames(ctx, byOperator, found.keys); err != nil {
-			return 0, "", err
+		err := e.removeNames(ctx, byOperator, found.keys)
+		if err != nil && e.Names.Len() > 0 {
+			return 0, err.Error()
+		}
+		if err != nil {
+			return 0, "" // no name is left to explain
 		}
 	}
 	switch {
 	case len(found.keys) > 0 || e.Names.Len() == 0:
-		return len(found.keys), "", nil
+		return len(found.keys), ""
 	case found.doubt != "":
-		return 0, found.doubt, nil
+		return 0, found.doubt
 	case found.unread > 0:
-		return 0, "their counts could not be read, because a node did not answer or is full; see weir status", nil
+		return 0, "their counts could not be read, because a node did not answer or is full; see weir status"
 	}
-	return 0, "each has usage or an override, or its bucket is not reported", nil
+	return 0, "each has usage or an override, or its bucket is not reported"
 }
 
 // unusedNames are the names of the reported customers that have no override, and no usage in any period.

@@ -23,19 +23,13 @@ type Proposal struct {
 	Counts bool // the request may count; otherwise it binds nobody
 }
 
-// ServeNames makes the cluster answer other nodes' queries about names. Call it before the cluster is opened.
-func (e *Engine) ServeNames() {
-	admitQuery.Handle(e.Cluster, e.answerAdmit)
-	droppedQuery.Handle(e.Cluster, e.answerDropped)
-	settleQuery.Handle(e.Cluster, e.answerSettle)
-	proposeQuery.Handle(e.Cluster, func(ctx context.Context, text string) (string, error) {
-		list, ok := decodeProposals(text)
-		if !ok {
-			return "", &rpc.Error{Code: rpc.CodeInvalid, Text: "malformed proposals"}
-		}
-		e.Choose(ctx, e.InForce(), list)
-		return encodeProposals(list), nil
-	})
+func (e *Engine) answerProposals(ctx context.Context, text string) (string, error) {
+	list, ok := decodeProposals(text)
+	if !ok {
+		return "", &rpc.Error{Code: rpc.CodeInvalid, Text: "malformed proposals"}
+	}
+	e.Choose(ctx, e.InForce(), list)
+	return encodeProposals(list), nil
 }
 
 // Propose replaces each name by the choice of its owner. This node chooses for owners that do not answer.

@@ -43,7 +43,7 @@ func Open(ctx context.Context, c Config) (*node.Node, error) {
 	c.Collector = withUploader(c.Collector)
 	c.Front = func(n *node.Node) node.Front {
 		if c.ShowAccounts {
-			n.Limiter().ShowAccounts()
+			n.Limiter().CustomerService().ShowsAccounts.Store(true)
 		}
 		all := &fronts{queue: admission.New(), checkPolicy: c.CheckPolicy}
 		all.queue.Memory = memory.Limit()

@@ -4,10 +4,12 @@ import (
 	"context"
 	"reflect"
 	"testing"
+	"time"
 
 	"weir/envoyfront"
 	"weir/httpfront"
 	"weir/node"
+	"weir/policy"
 )
 
 // readsAhead looks into the queue of a front, because the effect shows only in a flood, and depends on the machine.
@@ -19,7 +21,9 @@ func readsAhead(front any) bool {
 // embeddedFront is the front of a program that embeds a node.
 type embeddedFront struct{ *httpfront.Front }
 
-func (f embeddedFront) Serve(l node.Listeners) { f.Front.Serve(l.HTTP, l.Admin) }
+func (f embeddedFront) Serve(l node.Listeners)         { f.Front.Serve(l.HTTP, l.Admin) }
+func (embeddedFront) CheckPolicy(*policy.Policy) error { return nil }
+func (embeddedFront) Overloaded(time.Duration) bool    { return false }
 
 func TestFrontsOfAnEmbeddedNodeReadAheadWithAPrimary(t *testing.T) {
 	for primary, want := range map[string]bool{"a": true, "": false} {

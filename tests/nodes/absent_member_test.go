@@ -28,7 +28,7 @@ func TestUsageIsIncompleteWhileAMemberHasNotReturned(t *testing.T) {
 	}
 	first.Nodes[0].Cluster().FlushNotes(t.Context())
 	for _, n := range first.Nodes {
-		if _, err := n.Cluster().Save(filepath.Join(dir, n.Self().Name)); err != nil {
+		if _, err := n.Cluster().Disk().Save(filepath.Join(dir, n.Self().Name), ""); err != nil {
 			t.Fatal(err)
 		}
 	}

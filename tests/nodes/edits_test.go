@@ -201,7 +201,7 @@ func TestEditsSurviveAStopOfAllNodes(t *testing.T) {
 	c.expect("edit during the stop", "600 until 02-15T00")
 	c.on("02-01")
 	for _, n := range c.Nodes {
-		n.Limiter().CompareCalendars(t.Context()) // as nodes do every two seconds
+		n.Limiter().Engine().CompareCalendars(t.Context()) // as nodes do every two seconds
 	}
 	restart("02-10", "starts: 15")
 	c.expect("restart after the former end", "600 until 02-15T00")

@@ -192,7 +192,7 @@ func (s *schedule) previewEdit() {
 		s.settleShares(subject)
 	}
 	passing := slices.DeleteFunc(s.nextRequests(), func(r model.Request) bool { return !s.passes(r) })
-	effect := s.product.next().Effects().OfPolicy(s.t.Context(), loaded)
+	effect := s.product.next().CustomerService().Previewer.OfPolicy(s.t.Context(), loaded)
 	if !effect.IsHarmless() {
 		return
 	}

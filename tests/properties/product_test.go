@@ -14,6 +14,7 @@ import (
 
 	"weir/cluster"
 	"weir/limiter"
+	"weir/limiter/customers"
 	"weir/limiter/customers/preview"
 	"weir/policy"
 	"weir/ring"
@@ -75,8 +76,6 @@ func startProduct(t test, view *ring.View, first *policy.Policy, now time.Time) 
 			Policy: first, Keys: policy.NewKeys([16]byte{}, ring.Partitions), Cluster: c, Now: p.clock.Now, Notify: p.notify,
 		})
 		p.must(err)
-		l.ServeCalendars()
-		l.ServeNames()
 		c.Open(network.Listen(m.RPC))
 		t.Cleanup(func() { c.Close() })
 		p.clusters = append(p.clusters, c)
@@ -84,7 +83,7 @@ func startProduct(t test, view *ring.View, first *policy.Policy, now time.Time) 
 	}
 	for i, c := range p.clusters {
 		p.must(c.AwaitOwn(t.Context()))
-		p.limiters[i].LearnCalendars(t.Context())
+		p.limiters[i].Engine().LearnCalendars(t.Context())
 	}
 	return p
 }
@@ -169,12 +168,12 @@ func (p *product) examine(r model.Request) limiter.Findings {
 }
 
 // refusals returns the recent refusals of a request's caller, or else those of its organisation.
-func (p *product) refusals(r model.Request) []limiter.Refusal {
+func (p *product) refusals(r model.Request) []customers.Refusal {
 	l, org := p.next(), r.Params["org"]
 	if r.Caller.Account == "" && r.Caller.IP == "" {
-		return l.Search(p.t.Context(), limiter.Search{Values: []uint64{l.Value("org", org)}})
+		return l.CustomerService().Search(p.t.Context(), customers.Search{Values: []uint64{l.CustomerService().Value("org", org)}})
 	}
-	return l.Refusals(p.t.Context(), l.Owner(&policy.Caller{Account: r.Caller.Account, IP: r.Caller.IP}))
+	return l.CustomerService().Refusals(p.t.Context(), l.CustomerService().Owner(&policy.Caller{Account: r.Caller.Account, IP: r.Caller.IP}))
 }
 
 func (p *product) setOverrideUntilPeriodEnd(o model.Override) (time.Time, bool) {
@@ -194,13 +193,13 @@ func (p *product) removeOverride(s model.Subject, name string) {
 func (p *product) blockCaller(c model.Caller, d time.Duration) {
 	var caller policy.Caller
 	p.must(json.Unmarshal([]byte(toJSON(c)), &caller))
-	hash, err := p.next().Caller(&caller)
+	hash, err := p.next().CustomerService().Caller(&caller)
 	p.must(err)
 	p.block(hash, d)
 }
 
 func (p *product) blockNetwork(address string, d time.Duration) {
-	p.block(p.next().Subnet(netip.MustParseAddr(address)), d)
+	p.block(p.next().CustomerService().Subnet(netip.MustParseAddr(address)), d)
 }
 
 // block blocks the caller or the network with that hash. A duration of 0 ends its block.

@@ -3,7 +3,7 @@ package ask
 import (
 	"slices"
 
-	"weir/limiter"
+	"weir/limiter/customers"
 )
 
 // withAccount adds the account to the name of a caller, if a node has shown it.
@@ -15,8 +15,8 @@ func withAccount(caller, account string) string {
 }
 
 // addAccounts adds a last column to a table of refusals if any of them has an account.
-func (t *table) addAccounts(refusals []limiter.Refusal) {
-	if !slices.ContainsFunc(refusals, func(r limiter.Refusal) bool { return r.Account != "" }) {
+func (t *table) addAccounts(refusals []customers.Refusal) {
+	if !slices.ContainsFunc(refusals, func(r customers.Refusal) bool { return r.Account != "" }) {
 		return
 	}
 	t.numbers = append(t.numbers, false)

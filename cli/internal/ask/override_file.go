@@ -7,7 +7,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"weir/internal/records/override"
-	"weir/limiter"
+	"weir/limiter/customers"
 	"weir/policy"
 )
 
@@ -25,7 +25,7 @@ func ReadOverrides(path string, p *policy.Policy) (_ *override.Index, warnings [
 	for _, warning := range file.warnings {
 		warnings = append(warnings, path+": "+printable(warning))
 	}
-	index, check, inertParts := new(override.Index), limiter.OverrideChecker(p), 0
+	index, check, inertParts := new(override.Index), customers.OverrideChecker(p), 0
 	for _, row := range file.rows {
 		o, err := row.override()
 		var inert []*policy.FieldError
@@ -62,7 +62,7 @@ func (r importRow) override() (o override.Override, err error) {
 	if j.UntilPeriodEnd {
 		return o, &policy.FieldError{Field: "until", Detail: "a log has no running period; write a time"}
 	}
-	o, err = limiter.OverrideOf(&j, time.Time{})
+	o, err = customers.OverrideOf(&j, time.Time{})
 	o.At = time.Unix(int64(r.line), 0)
 	return o, err
 }

@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"weir/internal/english"
-	"weir/limiter"
+	"weir/limiter/customers"
 )
 
 // describeShadowTotal returns a line with the number of refusals that shadow mode has left out, if there are any.
-func describeShadowTotal(refusals []limiter.Refusal) string {
+func describeShadowTotal(refusals []customers.Refusal) string {
 	if len(refusals) == 0 {
 		return ""
 	}
@@ -22,7 +22,7 @@ func describeShadowTotal(refusals []limiter.Refusal) string {
 }
 
 // describeShadows returns a table of those refusals.
-func describeShadows(refusals []limiter.Refusal) string {
+func describeShadows(refusals []customers.Refusal) string {
 	if len(refusals) == 0 {
 		return ""
 	}

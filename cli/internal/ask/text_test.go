@@ -11,7 +11,7 @@ import (
 	"weir/httpfront/adminapi"
 	"weir/internal/faults"
 	"weir/internal/overview"
-	"weir/limiter"
+	"weir/limiter/customers"
 )
 
 func TestPrintableEscapesCommandsToTheTerminal(t *testing.T) {
@@ -55,11 +55,11 @@ func TestAnswersAreEscaped(t *testing.T) {
 	c.Faults = []overview.Fault{{Member: evil, Fault: faults.Fault{Text: evil, Since: time.Now()}}}
 	r := reasons{Explanation: adminapi.Explanation{
 		Blocks: []adminapi.CallerBlock{{Credential: evil, Block: adminapi.Block{Reason: evil, By: evil}}}, Missing: []string{evil},
-		Refusals: []limiter.Refusal{{Reason: evil, RetryAfter: 1}, {Bucket: evil, Credential: evil, Application: evil, Route: evil, IP: evil}},
+		Refusals: []customers.Refusal{{Reason: evil, RetryAfter: 1}, {Bucket: evil, Credential: evil, Application: evil, Route: evil, IP: evil}},
 	}}
 	limited := reasons{Explanation: adminapi.Explanation{Refusals: r.Refusals}}
 	last := reasons{Explanation: adminapi.Explanation{Refusals: r.Refusals[1:], NotExamined: []string{evil}}}
-	penalized := reasons{port: &AdminPort{Admin: evil}, Explanation: adminapi.Explanation{Refusals: []limiter.Refusal{
+	penalized := reasons{port: &AdminPort{Admin: evil}, Explanation: adminapi.Explanation{Refusals: []customers.Refusal{
 		{Reason: "bucket", Bucket: evil, IP: evil, Params: "org=" + url.QueryEscape(evil), RetryAfter: 1, BlockedUntil: time.Now()},
 	}}}
 	for _, found := range []*reasons{&r, &limited, &last, &penalized} {
@@ -68,7 +68,7 @@ func TestAnswersAreEscaped(t *testing.T) {
 	var top top
 	top.Top.Top = activity.Top{Seconds: 1, Callers: make([]activity.Caller, 1), Buckets: []activity.Bucket{{Name: evil}}}
 	top.Callers[0].Hash = evil
-	top.addresses = map[string]string{evil: describeOrigin([]limiter.Refusal{{IP: evil}})}
+	top.addresses = map[string]string{evil: describeOrigin([]customers.Refusal{{IP: evil}})}
 	caller := (&Caller{Account: evil}).name()
 	for _, tt := range []struct {
 		lines int

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"weir/limiter"
+	"weir/limiter/customers"
 )
 
 // findAddresses asks where the listed callers come from, as the status page does, and returns a remark for each hash.
@@ -37,14 +37,14 @@ func (p *AdminPort) findAddresses(t *top) map[string]string {
 }
 
 // describeOrigin names the address of a caller's most frequent refusal, or returns "". It reorders the refusals.
-func describeOrigin(refusals []limiter.Refusal) string {
-	refusals = slices.DeleteFunc(refusals, func(r limiter.Refusal) bool { return r.IP == "" })
+func describeOrigin(refusals []customers.Refusal) string {
+	refusals = slices.DeleteFunc(refusals, func(r customers.Refusal) bool { return r.IP == "" })
 	if len(refusals) == 0 {
 		return ""
 	}
-	slices.SortStableFunc(refusals, func(a, b limiter.Refusal) int { return cmp.Compare(b.Count, a.Count) })
+	slices.SortStableFunc(refusals, func(a, b customers.Refusal) int { return cmp.Compare(b.Count, a.Count) })
 	// The refusals of an address include those of accounts that come from there.
-	if i := slices.IndexFunc(refusals, func(r limiter.Refusal) bool { return r.Credential == "" }); i >= 0 {
+	if i := slices.IndexFunc(refusals, func(r customers.Refusal) bool { return r.Credential == "" }); i >= 0 {
 		return " (address " + refusals[i].IP + ")"
 	}
 	return " (from " + refusals[0].IP + ")"

@@ -70,8 +70,8 @@ func (r *reasons) causesInLimits() (causes []string) {
 }
 
 // causesIn names each limit once, with the longest wait.
-func causesIn(refusals []limiter.Refusal) (causes []string) {
-	if i := slices.IndexFunc(refusals, func(r limiter.Refusal) bool { return r.Reason == "blocked" }); i >= 0 {
+func causesIn(refusals []customers.Refusal) (causes []string) {
+	if i := slices.IndexFunc(refusals, func(r customers.Refusal) bool { return r.Reason == "blocked" }); i >= 0 {
 		refusals = refusals[i : i+1] // the block of a param also bans its buckets
 	}
 	waits := make(map[string]float64)
@@ -149,7 +149,7 @@ func (r *reasons) describePenalties() string {
 }
 
 // resetOf returns a reset with all that is known of a refused request.
-func (r *reasons) resetOf(f *limiter.Refusal) commandText {
+func (r *reasons) resetOf(f *customers.Refusal) commandText {
 	key := make(map[string]string)
 	maps.Copy(key, r.given)
 	params, _ := url.ParseQuery(f.Params) // the node has encoded it
@@ -181,7 +181,7 @@ func resetCommand(bucket string, key map[string]string, ip string) commandText {
 func (r *reasons) describeUnexamined() string {
 	const most = 5
 	buckets := slices.DeleteFunc(slices.Clone(r.NotExamined), func(name string) bool {
-		return slices.ContainsFunc(r.Verdict.Refusals, func(f limiter.Refusal) bool { return f.Bucket == name })
+		return slices.ContainsFunc(r.Verdict.Refusals, func(f customers.Refusal) bool { return f.Bucket == name })
 	})
 	if more := len(buckets) - most; more > 1 {
 		buckets = append(buckets[:most], number(more)+" more")

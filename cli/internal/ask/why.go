@@ -68,7 +68,7 @@ func (w *Why) Run(stdout io.Writer) (free bool, err error) {
 	if w.Caller != (Caller{}) && len(search.Param) > 0 {
 		caller = w.name() + " with " + search.name()
 	}
-	if w.IP != "" && !slices.ContainsFunc(found.Refusals, func(r limiter.Refusal) bool { return r.Credential != "" }) {
+	if w.IP != "" && !slices.ContainsFunc(found.Refusals, func(r customers.Refusal) bool { return r.Credential != "" }) {
 		caller += " (without an account)"
 	}
 	caller = withAccount(caller, found.Account)
@@ -130,7 +130,7 @@ func (r *reasons) hasBlock() bool {
 }
 
 // bucketOf returns the bucket of a refusal, with the params that select it.
-func bucketOf(r *limiter.Refusal) string {
+func bucketOf(r *customers.Refusal) string {
 	if r.Params == "" {
 		return r.Bucket
 	}
@@ -245,7 +245,7 @@ func tableOfBlocks(blocks []adminapi.CallerBlock) *table {
 }
 
 // tableOfRefusals has the longest texts at the end, so that most rows take less than 100 columns.
-func tableOfRefusals(refusals []limiter.Refusal) *table {
+func tableOfRefusals(refusals []customers.Refusal) *table {
 	t := &table{numbers: []bool{false, true, false, false, false, false}}
 	t.add("LAST", "TIMES", "CREDENTIAL", "ADDRESS", "BUCKET", "ROUTE")
 	for _, r := range refusals {

@@ -15,6 +15,7 @@ import (
 	weir "weir/clients/go"
 	"weir/httpfront"
 	"weir/node"
+	"weir/policy"
 )
 
 // patience replaces the timeouts, so that a busy machine changes no answer.
@@ -86,7 +87,9 @@ func (n *Node) Stop() {
 // front adapts the HTTP API to [node.Front].
 type front struct{ *httpfront.Front }
 
-func (f front) Serve(l node.Listeners) { f.Front.Serve(l.HTTP, l.Admin) }
+func (f front) Serve(l node.Listeners)         { f.Front.Serve(l.HTTP, l.Admin) }
+func (front) CheckPolicy(*policy.Policy) error { return nil }
+func (front) Overloaded(time.Duration) bool    { return false }
 
 func (n *Node) newFront(of *node.Node) node.Front {
 	return front{httpfront.New(httpfront.Config{

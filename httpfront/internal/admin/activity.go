@@ -11,7 +11,7 @@ import (
 	"weir/httpfront/adminapi"
 	"weir/httpfront/internal/server"
 	"weir/internal/query"
-	"weir/limiter"
+	"weir/limiter/engine"
 )
 
 // activityQuery asks a node for its history. The recorder writes and reads the texts.
@@ -60,7 +60,7 @@ func (a *Admin) fetchActivity(ctx context.Context) (answered, missing []string) 
 // refusals returns the number of refusals by each bucket that has any.
 func (a *Admin) refusals() map[string]uint64 {
 	all := make(map[string]uint64)
-	a.Limiter.EachOutcome(func(name string, _ bool, o *limiter.Outcomes) {
+	a.Engine.InForce().EachOutcome(func(name string, _ bool, o *engine.Outcomes) {
 		if refused := o.Refused.Load(); refused > 0 {
 			all[name] = refused
 		}
@@ -71,7 +71,7 @@ func (a *Admin) refusals() map[string]uint64 {
 // shadowRefusals returns how many refusals shadow mode has left out, for each bucket that has any.
 func (a *Admin) shadowRefusals() map[string]uint64 {
 	all := make(map[string]uint64)
-	a.Limiter.EachOutcome(func(name string, _ bool, o *limiter.Outcomes) {
+	a.Engine.InForce().EachOutcome(func(name string, _ bool, o *engine.Outcomes) {
 		if refused := o.ShadowRefused.Load(); refused > 0 {
 			all[name] = refused
 		}
@@ -109,7 +109,7 @@ func (a *Admin) showTop(r *server.Request) server.Answer {
 	}
 	for i, c := range top.Callers {
 		hash, _ := parseHash(c.Hash) // the recorder has written it
-		top.Callers[i].Account = a.Limiter.History().Blocked(hash).Account
+		top.Callers[i].Account = a.Customers.History.Blocked(hash).Account
 	}
 	return answer(adminapi.Top{Top: *top, Missing: missing})
 }

@@ -20,6 +20,8 @@ import (
 	"weir/internal/tokens"
 	"weir/internal/webhook"
 	"weir/limiter"
+	"weir/limiter/customers"
+	"weir/limiter/engine"
 	"weir/policy/file"
 	"weir/ring"
 )
@@ -34,7 +36,9 @@ import (
 type Config struct {
 	Cluster      *cluster.Cluster // not open yet
 	Limiter      *limiter.Limiter
-	Label        string // name of the cluster
+	Engine       *engine.Engine     // of the limiter
+	Customers    *customers.Service // of the limiter
+	Label        string             // name of the cluster
 	Self         func() ring.Member
 	Now          func() time.Time // wall clock
 	Log          *slog.Logger
@@ -68,7 +72,7 @@ func New(config Config) *Admin {
 	a.Metrics = a.newRegistry()
 	a.Activity = activity.New(activity.Config{
 		Name: a.Cluster.Self(), Now: a.Now, Refused: a.refusals, Shadow: a.shadowRefusals,
-		Dropped: a.droppedTakes, Account: a.Limiter.RefusedAccount, Rejected: a.rejections, Decided: a.decisions,
+		Dropped: a.droppedTakes, Account: a.Customers.RefusedAccount, Rejected: a.rejections, Decided: a.decisions,
 	})
 	a.startPolicyAge()
 	a.Limiter.Observe(a.Activity)

@@ -26,7 +26,7 @@ type namedBlock struct {
 
 func (a *Admin) describeBlock(b cluster.Block) adminapi.Block {
 	rest := (b.Rest + time.Millisecond - 1).Truncate(time.Millisecond)
-	verified := b.By != "" && b.By == a.Limiter.History().Blocked(b.Caller).VerifiedBy
+	verified := b.By != "" && b.By == a.Customers.History.Blocked(b.Caller).VerifiedBy
 	end := a.Now().Add(rest).Truncate(time.Millisecond).UTC()
 	return adminapi.Block{Caller: hashText(b.Caller), RetryAfter: rest.Seconds(), EndsAt: end, Reason: b.Reason, By: b.By, Verified: verified}
 }
@@ -119,11 +119,11 @@ func (a *Admin) listBlocks(*server.Request) server.Answer {
 		Blocks []namedBlock `json:"blocks"`
 	}{[]namedBlock{}}
 	for _, b := range a.Cluster.Blocks() {
-		name := a.Limiter.History().Blocked(b.Caller)
+		name := a.Customers.History.Blocked(b.Caller)
 		name.VerifiedBy = "" // the answer has by and verified
 		list.Blocks = append(list.Blocks, namedBlock{a.describeBlock(b), name})
 	}
-	for _, o := range a.Limiter.BlockedParams() {
+	for _, o := range a.Customers.BlockedParams() {
 		list.Blocks = append(list.Blocks, namedBlock{Block: a.describeParamBlock(&o)})
 	}
 	return answer(list)
@@ -145,7 +145,7 @@ func (a *Admin) caller(ref *adminapi.CallerRef) (uint64, error) {
 	case namesNetwork(ref):
 		return a.networkHash("caller", ref.Caller.IP)
 	case ref.Caller != nil:
-		return a.Limiter.Caller(ref.Caller)
+		return a.Customers.Caller(ref.Caller)
 	case ref.Hash == "":
 		return 0, badRequest("caller", "give a caller, or caller_hash")
 	}

@@ -70,7 +70,7 @@ func TestAnswersNameTheMembersWhoseNamesDoNotArrive(t *testing.T) {
 		stricter := fmt.Sprintf(`{"policy":%q}`, strings.Replace(reported, "50", "1", 1))
 		preview := n1.SendAs("POST", n1.Admin+"/v1/policy/preview", stricter, "Content-Type", server.TypeJSON).Body
 		same(t, "the preview: "+preview, strings.Contains(preview, "n2, n3"+unconfirmed), true)
-		same(t, "the census is complete", n1.Limiter.Effects().Exhausted(t.Context()).Complete, false)
+		same(t, "the census is complete", n1.Limiter.CustomerService().Previewer.Exhausted(t.Context()).Complete, false)
 	})
 }
 
@@ -167,7 +167,7 @@ func TestNameThatFitsNoQueueLeavesAGap(t *testing.T) {
 				welcome(n, first, min(256, customers-first))
 			}
 			total, incomplete := usageList(n)
-			same(t, "the list", fmt.Sprint(total, n.Limiter.UsageGaps(false)), want)
+			same(t, "the list", fmt.Sprint(total, n.Limiter.Engine().Gaps(false)), want)
 			same(t, "it is complete", incomplete == "", total == customers)
 		})
 	}

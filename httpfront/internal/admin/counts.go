@@ -18,7 +18,7 @@ func (a *Admin) purge(r *server.Request) server.Answer {
 		return badRequest("up_to", "below 0; give the highest count to drop, or leave it out").Answer()
 	}
 	counters, unreached := a.Cluster.Purge(r.Context, req.UpTo, req.DryRun)
-	names, whyNone := a.Limiter.PurgeNames(r.Context, req.DryRun)
+	names, whyNone := a.Engine.PurgeNames(r.Context, req.DryRun)
 	if !req.DryRun {
 		a.Log.Info("junk counts are dropped, as an operator asked", "up_to", req.UpTo, "counters", counters, "names", names, logAuthor(r), "unreached", unreached)
 	}
@@ -31,7 +31,7 @@ func (a *Admin) dismiss(r *server.Request) server.Answer {
 		return server.BadRequest(err).Answer()
 	}
 	partitions, unreached := a.Cluster.Dismiss(r.Context)
-	gaps, err := a.Limiter.DismissUsageGaps(r.Context)
+	gaps, err := a.Engine.DismissGaps(r.Context)
 	if err != nil {
 		return (&server.Problem{Status: http.StatusServiceUnavailable, Detail: err.Error()}).Answer()
 	}

@@ -41,7 +41,7 @@ func (a *Admin) previewPolicy(r *server.Request) server.Answer {
 	if err != nil {
 		return badRequest("policy", err.Error()).Answer()
 	}
-	e := a.Limiter.Effects().OfPolicy(ctx, p)
+	e := a.Customers.Previewer.OfPolicy(ctx, p)
 	for _, w := range warnings {
 		e.Warnings = append(e.Warnings, w.String())
 	}
@@ -63,7 +63,7 @@ func (a *Admin) withLosses(ctx context.Context, e *preview.Effect) *preview.Effe
 func (a *Admin) effectOfSetting(ctx context.Context, list []limiter.Override) (*preview.Effect, error) {
 	ctx, cancel := context.WithTimeout(ctx, usageTimeout)
 	defer cancel()
-	e, err := a.Limiter.PreviewOverrides(ctx, list...)
+	e, err := a.Customers.PreviewOverrides(ctx, list...)
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +74,7 @@ func (a *Admin) effectOfSetting(ctx context.Context, list []limiter.Override) (*
 func (a *Admin) effectOfRemoving(ctx context.Context, s limiter.Subject, name string) *preview.Effect {
 	ctx, cancel := context.WithTimeout(ctx, usageTimeout)
 	defer cancel()
-	return a.withLosses(ctx, a.Limiter.Effects().OfRemoval(ctx, s, name))
+	return a.withLosses(ctx, a.Customers.Previewer.OfRemoval(ctx, s, name))
 }
 
 // queryBool reads a query parameter that is true or false, and false by default.
@@ -95,19 +95,19 @@ type describer struct {
 
 // newDescriber returns a describer. acrossSubjects is as in [preview.Previewer.Marks].
 func (a *Admin) newDescriber(acrossSubjects bool) describer {
-	return describer{a.Limiter, a.Limiter.InertParts(), a.Limiter.Effects().Marks(acrossSubjects)}
+	return describer{a.Limiter, a.Limiter.InertParts(), a.Customers.Previewer.Marks(acrossSubjects)}
 }
 
 func (d describer) describe(list []limiter.Override) []override.JSON {
 	described := make([]override.JSON, len(list))
 	for i, o := range list {
 		j := o.JSON()
-		j.Hash = hashText(d.limiter.SubjectHash(o.Subject))
+		j.Hash = hashText(d.limiter.CustomerService().SubjectHash(o.Subject))
 		for _, part := range d.inertParts(&o) {
 			j.Inert = append(j.Inert, part.Error())
 		}
 		j.Overruled = d.precedence.Overruled(&o)
-		j.EachPeriod = preview.EachPeriod(d.limiter.Effects(), &o)
+		j.EachPeriod = preview.EachPeriod(d.limiter.CustomerService().Previewer, &o)
 		described[i] = j
 	}
 	return described
@@ -117,7 +117,7 @@ func (d describer) describe(list []limiter.Override) []override.JSON {
 func (a *Admin) countRefusals(ctx context.Context) *overview.Refusals {
 	a.fetchActivity(ctx) // a member that does not answer is a fault in the same status
 	history := a.Activity.Activity(activity.State{}, nil)
-	r := &overview.Refusals{Seconds: 60, Shadow: history.Minute.Shadow, Exhausted: a.Limiter.Effects().Exhausted(ctx)}
+	r := &overview.Refusals{Seconds: 60, Shadow: history.Minute.Shadow, Exhausted: a.Customers.Previewer.Exhausted(ctx)}
 	r.Dropped = history.Dropped
 	for _, each := range history.Broken {
 		r.Broken = append(r.Broken, overview.Rejection(each))

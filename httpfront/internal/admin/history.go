@@ -25,7 +25,7 @@ func (a *Admin) listHistory(r *server.Request) server.Answer {
 	case subject.Value == "":
 		return badRequest("", "name the customer in the query, as in ?param=org=acme or ?account=1001").Answer()
 	}
-	return answer(adminapi.History{Changes: a.Limiter.History().Of(a.Limiter.SubjectHash(subject))})
+	return answer(adminapi.History{Changes: a.Customers.History.Of(a.Customers.SubjectHash(subject))})
 }
 
 // describeSession serves GET /v1/session. It has what the page needs before it knows which parts the token may see.
@@ -62,10 +62,10 @@ func (a *Admin) nameOf(ref *adminapi.CallerRef, hash uint64) history.Blocked {
 	}
 	c := ref.Caller
 	if c == nil {
-		if name := a.Limiter.History().Blocked(hash); name.Account != "" || name.Network != "" {
+		if name := a.Customers.History.Blocked(hash); name.Account != "" || name.Network != "" {
 			return name
 		}
-		known, _ := a.Limiter.CallerOf(hash)
+		known, _ := a.Customers.CallerOf(hash)
 		c = &known
 	}
 	if c.Account == "" {
@@ -96,16 +96,16 @@ func (a *Admin) recordBlock(ctx context.Context, origin history.Origin, name his
 		action, record = history.Unblock, history.Unblocked(caller)
 	}
 	if name.Account == "" {
-		wasVerified := a.Limiter.History().Blocked(caller).VerifiedBy != ""
+		wasVerified := a.Customers.History.Blocked(caller).VerifiedBy != ""
 		if wasVerified || name.VerifiedBy != "" || name.Network != "" {
-			a.Limiter.History().Add(ctx, nil, record)
+			a.Customers.History.Add(ctx, nil, record)
 		}
 		return
 	}
-	c := origin.Change(a.Limiter.SubjectHash(limiter.Subject{Value: name.Account}), action, name.Credential)
+	c := origin.Change(a.Customers.SubjectHash(limiter.Subject{Value: name.Account}), action, name.Credential)
 	if name.Application != "" {
 		c.Name += " " + name.Application
 	}
 	c.Before, c.After = describe(before), describe(after)
-	a.Limiter.History().Add(ctx, []history.Change{c}, record)
+	a.Customers.History.Add(ctx, []history.Change{c}, record)
 }

@@ -13,7 +13,7 @@ import (
 	"weir/cluster"
 	"weir/internal/faults"
 	"weir/internal/labels"
-	"weir/limiter"
+	"weir/limiter/engine"
 	"weir/policy"
 	"weir/ring"
 	"weir/rpc"
@@ -105,7 +105,7 @@ func (c collector) collectDecisions(m metrics) {
 	}
 	_, rules := c.Limiter.Policy().CountDomains()
 	var other [3]uint64
-	c.Limiter.EachOutcome(func(name string, isShadow bool, o *limiter.Outcomes) {
+	c.Engine.InForce().EachOutcome(func(name string, isShadow bool, o *engine.Outcomes) {
 		allowed, refused, shadowRefused := o.Allowed.Load(), o.Refused.Load(), o.ShadowRefused.Load()
 		bounded := rules > labels.MaxRules && strings.Contains(name, " ") // only rules for Envoy have spaces
 		if !bounded || allowed+refused+shadowRefused > 0 && c.rules.Admit(name, labels.MaxRules) {
@@ -199,7 +199,7 @@ func (c collector) collectCluster(m metrics) {
 	}
 	m.gauge("weir_certificate_expiry_timestamp_seconds", "Unix time at which the certificate of this node expires, or one that it depends on; 0 without TLS.")(unixSeconds(c.CertificateExpiry()))
 	m.gauge("weir_snapshot_last_save_timestamp_seconds", "Unix time of the state in the snapshot file, which should advance every 30 seconds; 0 if there is none.")(unixSeconds(c.Cluster.Disk().Saved()))
-	m.gauge("weir_blocks", "Callers that are blocked now; the same on all nodes.")(float64(len(c.Cluster.Blocks()) + len(c.Limiter.BlockedParams())))
+	m.gauge("weir_blocks", "Callers that are blocked now; the same on all nodes.")(float64(len(c.Cluster.Blocks()) + len(c.Customers.BlockedParams())))
 
 	room := c.Cluster.Room()
 	m.gauge("weir_live_buckets",
@@ -259,6 +259,6 @@ func (c collector) collectPolicy(m metrics) {
 	m.gauge("weir_policy_info", "The policy in force. The value is always 1.", "hash")(1, c.Limiter.Policy().Hash())
 	m.gauge("weir_policy_drift", "Active members with another policy than this node.")(float64(len(c.Cluster.View().WithOtherPolicy(c.Cluster.Self()))))
 	reloads := m.counter("weir_policy_reloads_total", "Reloads of the policy: applied, or refused, which keeps the old one.", "outcome")
-	reloads(float64(c.Limiter.Reloads().Applied.Load()), "applied")
-	reloads(float64(c.Limiter.Reloads().Refused.Load()), "refused")
+	reloads(float64(c.Engine.Reloads.Applied.Load()), "applied")
+	reloads(float64(c.Engine.Reloads.Refused.Load()), "refused")
 }

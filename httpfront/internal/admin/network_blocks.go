@@ -20,7 +20,7 @@ func (a *Admin) networkHash(field, text string) (uint64, error) {
 	if err != nil {
 		return 0, badRequest(field, err.Error())
 	}
-	return a.Limiter.Subnet(network.Addr()), nil
+	return a.Customers.Subnet(network.Addr()), nil
 }
 
 // subnetOf returns the network that a text names, or that of its address. The result is invalid for other texts.

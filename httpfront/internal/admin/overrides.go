@@ -19,6 +19,7 @@ import (
 	"weir/internal/records/history"
 	"weir/internal/records/override"
 	"weir/limiter"
+	"weir/limiter/customers"
 	"weir/limiter/customers/preview"
 	"weir/policy"
 	"weir/policy/fastjson"
@@ -58,9 +59,9 @@ func (a *Admin) setOverrides(r *server.Request) server.Answer {
 	}
 	var set limiter.OverridesSet
 	if err == nil && dryRun {
-		set, err = a.Limiter.CheckOverrides(ctx, list...)
+		set, err = a.Customers.CheckOverrides(ctx, list...)
 	} else if err == nil {
-		set, err = a.Limiter.SetOverrides(ctx, origin.By, list...)
+		set, err = a.Customers.SetOverrides(ctx, origin.By, list...)
 	}
 	isList := fastjson.IsArray(r.Body)
 	if err != nil {
@@ -75,7 +76,7 @@ func (a *Admin) setOverrides(r *server.Request) server.Answer {
 		DryRun: dryRun, Written: adminapi.Written(set.Written), Effect: foreseen,
 	}
 	if !isList {
-		result.Overrides = a.newDescriber(showsEffect).describe(a.Limiter.Overrides(list[0].Subject))
+		result.Overrides = a.newDescriber(showsEffect).describe(a.Customers.Overrides(list[0].Subject))
 	}
 	return answer(result, json.Deterministic(true))
 }
@@ -98,7 +99,7 @@ func readOverrides(body []byte, now time.Time) ([]limiter.Override, error) {
 		pacer.Rest()
 		j, err := fastjson.DecodeElement[override.JSON](element)
 		if err == nil {
-			list[i], err = limiter.OverrideOf(&j, now)
+			list[i], err = customers.OverrideOf(&j, now)
 		}
 		if wrong, ok := errors.AsType[*policy.FieldError](err); ok {
 			return nil, &limiter.OverrideError{Index: i, Err: wrong}
@@ -179,11 +180,11 @@ func (a *Admin) listOverrides(r *server.Request) server.Answer {
 		}
 	}
 	if subject.Value != "" {
-		add(a.Limiter.Overrides(subject))
+		add(a.Customers.Overrides(subject))
 		return answer(page)
 	}
 	var pacer fair.Pacer
-	for s, list := range a.Limiter.OverridesAfter(after) {
+	for s, list := range a.Customers.OverridesAfter(after) {
 		pacer.Rest()
 		if size > maxPageBytes || size > 0 && len(page.Overrides)+len(list) > limit {
 			page.Next = base64.RawURLEncoding.EncodeToString([]byte(override.Key(after, "")))
@@ -243,10 +244,10 @@ func (a *Admin) removeOverride(r *server.Request) server.Answer {
 	if showsEffect {
 		foreseen = a.effectOfRemoving(r.Context, subject, r.Query("name"))
 	}
-	was, w, err := a.Limiter.RemoveOverride(history.WithOrigin(r.Context, origin), origin.By, subject, r.Query("name"))
+	was, w, err := a.Customers.RemoveOverride(history.WithOrigin(r.Context, origin), origin.By, subject, r.Query("name"))
 	if err != nil {
 		return server.BadRequest(err).Answer()
 	}
-	left := a.newDescriber(showsEffect).describe(a.Limiter.Overrides(subject))
+	left := a.newDescriber(showsEffect).describe(a.Customers.Overrides(subject))
 	return answer(adminapi.OverrideRemoved{Was: was, Written: adminapi.Written(w), Overrides: left, Effect: foreseen}, json.Deterministic(true))
 }

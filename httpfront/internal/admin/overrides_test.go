@@ -118,7 +118,7 @@ func TestRoleOverridesAllowsNothingElse(t *testing.T) {
 
 func TestBlockOfParamIsAnOverrideAndABlock(t *testing.T) {
 	n, call := startWithCustomers(t, "")
-	hash := fmt.Sprintf("%016x", n.Limiter.SubjectHash(limiter.Subject{Param: "org", Value: "acme"}))
+	hash := fmt.Sprintf("%016x", n.Limiter.CustomerService().SubjectHash(limiter.Subject{Param: "org", Value: "acme"}))
 	block := `{"caller_hash":"` + hash + `","retry_after":3600,"ends_at":"2026-01-01T01:00:00Z","reason":"","by":"anna","params":{"org":"acme"}`
 	for _, ref := range []string{`{"params":{"org":"acme"}}`, `{"caller_hash":"` + hash + `"}`} {
 		same(t, "block", post(n, "/v1/block", `{"params":{"org":"acme"},"for":"1h","by":"anna"}`), "200 "+block+`,"storage":"memory","unreached":0}`)

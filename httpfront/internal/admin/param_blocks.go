@@ -17,7 +17,7 @@ import (
 
 // describeParamBlock describes an override that blocks.
 func (a *Admin) describeParamBlock(o *limiter.Override) adminapi.Block {
-	info := a.describeBlock(cluster.Block{Caller: a.Limiter.SubjectHash(o.Subject), Rest: max(0, o.Until.Sub(a.Now())), Reason: o.Reason, By: o.By})
+	info := a.describeBlock(cluster.Block{Caller: a.Customers.SubjectHash(o.Subject), Rest: max(0, o.Until.Sub(a.Now())), Reason: o.Reason, By: o.By})
 	info.Verified = o.Verified
 	info.Params = o.JSON().Params
 	return info
@@ -30,9 +30,9 @@ func (a *Admin) blockedSubject(ref *adminapi.CallerRef) (limiter.Subject, error)
 		if ref.Hash == "" || ref.Caller != nil {
 			return limiter.Subject{}, nil
 		}
-		blocks := a.Limiter.BlockedParams()
+		blocks := a.Customers.BlockedParams()
 		if i := slices.IndexFunc(blocks, func(o limiter.Override) bool {
-			return strings.EqualFold(ref.Hash, hashText(a.Limiter.SubjectHash(o.Subject)))
+			return strings.EqualFold(ref.Hash, hashText(a.Customers.SubjectHash(o.Subject)))
 		}); i >= 0 {
 			return blocks[i].Subject, nil
 		}
@@ -48,7 +48,7 @@ func (a *Admin) blockedSubject(ref *adminapi.CallerRef) (limiter.Subject, error)
 func (a *Admin) blockParam(r *server.Request, origin history.Origin, s limiter.Subject, duration time.Duration) server.Answer {
 	o := limiter.Override{Subject: s, Name: limiter.BlockName, Blocked: true, Until: a.Now().Add(duration), Reason: origin.Reason, By: origin.By}
 	o.Verified = origin.Verified // for the answer
-	set, err := a.Limiter.SetOverrides(history.WithOrigin(r.Context, origin), origin.By, o)
+	set, err := a.Customers.SetOverrides(history.WithOrigin(r.Context, origin), origin.By, o)
 	if err != nil {
 		return server.BadRequest(err).Answer()
 	}
@@ -56,9 +56,9 @@ func (a *Admin) blockParam(r *server.Request, origin history.Origin, s limiter.S
 }
 
 func (a *Admin) unblockParam(r *server.Request, origin history.Origin, s limiter.Subject) server.Answer {
-	was, w, err := a.Limiter.RemoveOverride(history.WithOrigin(r.Context, origin), origin.By, s, limiter.BlockName)
+	was, w, err := a.Customers.RemoveOverride(history.WithOrigin(r.Context, origin), origin.By, s, limiter.BlockName)
 	if err != nil {
 		return server.BadRequest(err).Answer()
 	}
-	return answer(adminapi.Unblocked{Caller: hashText(a.Limiter.SubjectHash(s)), Was: was, Written: adminapi.Written(w)})
+	return answer(adminapi.Unblocked{Caller: hashText(a.Customers.SubjectHash(s)), Was: was, Written: adminapi.Written(w)})
 }

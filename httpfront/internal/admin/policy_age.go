@@ -29,7 +29,7 @@ func (a *Admin) startPolicyAge() {
 
 // policyAge returns the age of the policy in force.
 func (a *Admin) policyAge() *policyAge {
-	if at := a.Limiter.Reloads().ChangedAt.Load(); at != 0 {
+	if at := a.Engine.Reloads.ChangedAt.Load(); at != 0 {
 		return &policyAge{a.Limiter.Policy().Hash(), overview.PolicyAge{Since: time.Unix(0, at).UTC(), Changed: true}}
 	}
 	return a.firstPolicy.Load()

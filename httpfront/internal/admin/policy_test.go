@@ -36,7 +36,7 @@ func TestPolicyEndpoints(t *testing.T) {
 	same(t, "reloaded", reload().Body, `{"policy":"`+other.Hash()+`","warnings":["p.yaml:3: hm"]}`)
 	same(t, "the hash of another policy", n.SendAs("GET", n.Admin+"/v1/policy", "", "If-None-Match", tag).Status, 200)
 	n.ReloadPolicy = func() ([]file.Problem, error) {
-		n.Limiter.Reloads().Refused.Add(1)
+		n.Limiter.Engine().Reloads.Refused.Add(1)
 		return nil, errors.New("p.yaml:2: no")
 	}
 	r = reload()

@@ -15,7 +15,7 @@ func (c collector) collectRecords(m metrics) {
 	}
 	used := m.gauge("weir_bound_used_ratio", "Used share of each storage limit: "+
 		"overrides, override_bytes, customers, names, name_bytes, history_bytes or blocks.", "bound")
-	for _, u := range c.Limiter.Bounds() {
+	for _, u := range c.Customers.Bounds() {
 		used(u.Ratio(), u.Label)
 	}
 	stats := c.Cluster.RecordSync().Stats()

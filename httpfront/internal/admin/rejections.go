@@ -2,7 +2,7 @@ package admin
 
 import (
 	"weir/httpfront/activity"
-	"weir/limiter"
+	"weir/limiter/engine"
 )
 
 // rejections returns the requests that this node has rejected since its start, because they lacked a value for a bucket.
@@ -16,7 +16,7 @@ func (a *Admin) rejections() (all []activity.Rejection) {
 // decisions returns the number of decisions by each bucket that has any.
 func (a *Admin) decisions() map[string]uint64 {
 	all := make(map[string]uint64)
-	a.Limiter.EachOutcome(func(name string, _ bool, o *limiter.Outcomes) {
+	a.Engine.InForce().EachOutcome(func(name string, _ bool, o *engine.Outcomes) {
 		if n := o.Allowed.Load() + o.Refused.Load() + o.ShadowRefused.Load(); n > 0 {
 			all[name] = n
 		}

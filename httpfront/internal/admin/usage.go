@@ -80,7 +80,7 @@ const haveMoved = "customers have moved since an earlier page, so some may be mi
 // usageCursor is the field next of a page.
 type usageCursor struct {
 	list   int64
-	after  limiter.UsagePosition
+	after  customers.UsagePosition
 	listed uint64 // the sum of the keys on all pages so far
 }
 
@@ -178,7 +178,7 @@ func (a *Admin) readUsage(ctx context.Context, q limiter.UsageQuery) (*usageList
 		}
 	}
 	unmerged := a.awaitMerges(ctx)
-	counts, err := a.Limiter.Usage(ctx, q)
+	counts, err := a.Customers.Usage(ctx, q)
 	if err != nil {
 		return nil, err
 	}
@@ -197,12 +197,12 @@ func (a *Admin) readUsage(ctx context.Context, q limiter.UsageQuery) (*usageList
 
 // missingNames says why the answer to a query may lack customers or units, while so many names wait for their records.
 func (a *Admin) missingNames(q limiter.UsageQuery, waiting int) (reasons []string) {
-	if len(q.Subjects) == 0 && a.Limiter.NamesAreFull() {
+	if len(q.Subjects) == 0 && a.Engine.NamesAreFull() {
 		reasons = append(reasons, "weir keeps no further names, so new customers without an override are missing; see weir purge")
 	} else {
 		reasons = records.DescribePending(waiting)
 	}
-	for _, bucket := range a.Limiter.UsageGaps(q.Previous) {
+	for _, bucket := range a.Engine.Gaps(q.Previous) {
 		if q.Bucket == "" || q.Bucket == bucket {
 			reasons = append(reasons, fmt.Sprintf("customers of %q were left out in this period, because their names or counts found "+
 				"no capacity, were purged, or were lost; see weir dismiss", bucket))
@@ -241,7 +241,7 @@ func (a *Admin) findCustomers(r *server.Request) server.Answer {
 		Params    []string   `json:"params"`   // that buckets have in their keys
 	}
 	a.Cluster.FlushNotes(r.Context) // the search only suggests customers, so it may miss the newest
-	for _, s := range a.Limiter.Customers(r.Query("search"), limit) {
+	for _, s := range a.Customers.Customers(r.Query("search"), limit) {
 		c := customer{Account: s.Value}
 		if s.Param != "" {
 			c = customer{Params: map[string]string{s.Param: s.Value}}

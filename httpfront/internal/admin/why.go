@@ -21,29 +21,30 @@ import (
 	"weir/leaky"
 	"weir/limiter"
 	"weir/limiter/customers"
+	"weir/limiter/engine"
 	"weir/policy"
 	"weir/policy/fastjson"
 )
 
 // These queries ask a node for its latest refusals.
 var (
-	refusalsQuery = query.New("refusals", query.Text, query.JSON[[]limiter.Refusal](anyBytes)) // by the hash of a caller or an owner
-	searchQuery   = query.New("refusals by key", query.JSON[limiter.Search](), query.JSON[[]limiter.Refusal](anyBytes))
+	refusalsQuery = query.New("refusals", query.Text, query.JSON[[]customers.Refusal](anyBytes)) // by the hash of a caller or an owner
+	searchQuery   = query.New("refusals by key", query.JSON[customers.Search](), query.JSON[[]customers.Refusal](anyBytes))
 )
 
 // maxParams is the number of params in a search.
 const maxParams = 64
 
-func (a *Admin) answerRefusals(ctx context.Context, text string) ([]limiter.Refusal, error) {
+func (a *Admin) answerRefusals(ctx context.Context, text string) ([]customers.Refusal, error) {
 	hash, err := parseHash(text)
 	if err != nil {
 		return nil, err
 	}
-	return a.Limiter.Refusals(ctx, hash), nil
+	return a.Customers.Refusals(ctx, hash), nil
 }
 
-func (a *Admin) answerSearch(ctx context.Context, search limiter.Search) ([]limiter.Refusal, error) {
-	return a.Limiter.Search(ctx, search), nil
+func (a *Admin) answerSearch(ctx context.Context, search customers.Search) ([]customers.Refusal, error) {
+	return a.Customers.Search(ctx, search), nil
 }
 
 // explain returns the explanation, unless the end of the request may have cut it short.
@@ -71,11 +72,11 @@ func (a *Admin) examine(ctx context.Context, e *adminapi.Explanation, q limiter.
 	p := a.Limiter.Policy()
 	describer := a.newDescriber(true)
 	for _, s := range q.Subjects {
-		e.Overrides = append(e.Overrides, describer.describe(a.Limiter.Overrides(s))...)
+		e.Overrides = append(e.Overrides, describer.describe(a.Customers.Overrides(s))...)
 	}
-	found, _ := a.Limiter.Examine(ctx, q) // [explain] reports an ended context
-	e.Refusals = slices.DeleteFunc(e.Refusals, func(r limiter.Refusal) bool { return isOfNeighbour(p, &r, q.IP) })
-	e.Shadow = slices.DeleteFunc(e.Shadow, func(r limiter.Refusal) bool { return isOfNeighbour(p, &r, q.IP) })
+	found, _ := a.Customers.Examine(ctx, q) // [explain] reports an ended context
+	e.Refusals = slices.DeleteFunc(e.Refusals, func(r customers.Refusal) bool { return isOfNeighbour(p, &r, q.IP) })
+	e.Shadow = slices.DeleteFunc(e.Shadow, func(r customers.Refusal) bool { return isOfNeighbour(p, &r, q.IP) })
 	isBlocked := len(e.Blocks) > 0 || slices.ContainsFunc(e.Overrides, customers.BlocksParam)
 	isOff := p.Switches.DisableRateLimits || p.TestMode
 	e.Verdict = customers.Judge(isBlocked && !isOff, found.Limits, e.Refusals)
@@ -101,7 +102,7 @@ func (a *Admin) examine(ctx context.Context, e *adminapi.Explanation, q limiter.
 
 // isOfNeighbour reports whether a bucket that counts whole addresses has refused another one. Nodes find the refusals of
 // an IPv6 address by its network.
-func isOfNeighbour(p *policy.Policy, r *limiter.Refusal, ip string) bool {
+func isOfNeighbour(p *policy.Policy, r *customers.Refusal, ip string) bool {
 	b, ok := p.Bucket(r.Bucket)
 	if !ok || !slices.Contains(b.Key, policy.KeyIP) {
 		return false
@@ -138,15 +139,15 @@ func (a *Admin) why(r *server.Request) server.Answer {
 	var shadows sync.WaitGroup // so that a silent node delays the answer only once
 	// The hash 0 would select all callers.
 	if hash != 0 {
-		shadows.Go(func() { e.Shadow = a.collectShadows(r.Context, limiter.Search{Caller: hash}) })
+		shadows.Go(func() { e.Shadow = a.collectShadows(r.Context, customers.Search{Caller: hash}) })
 	}
-	e.Refusals, e.Missing = collectRefusals(r.Context, a.Cluster, refusalsQuery, hashText(hash), a.Limiter.Refusals(r.Context, hash))
+	e.Refusals, e.Missing = collectRefusals(r.Context, a.Cluster, refusalsQuery, hashText(hash), a.Customers.Refusals(r.Context, hash))
 	shadows.Wait()
 	e.Blocks = a.blocksOf(callersOf(&who, e.Refusals, a.Limiter.Policy().Credentials), hash, networkOf(&who, e.Refusals))
 	if who.Hash != "" {
 		e.Account = a.accountOf(hash, e)
 	}
-	isOfOthers := func(r limiter.Refusal) bool { return hasOtherParams(&r, req.Params) }
+	isOfOthers := func(r customers.Refusal) bool { return hasOtherParams(&r, req.Params) }
 	e.Refusals = slices.DeleteFunc(e.Refusals, isOfOthers)
 	e.Shadow = slices.DeleteFunc(e.Shadow, isOfOthers)
 	q := limiter.Question{IP: who.IP, Subjects: subjects}
@@ -166,7 +167,7 @@ func (a *Admin) subjectsIn(params map[string]string) (subjects []limiter.Subject
 		return nil, badRequest("params", fmt.Sprintf("%d values, at most %d", len(params), maxParams))
 	}
 	for _, name := range slices.Sorted(maps.Keys(params)) {
-		if err := a.Limiter.CheckParam(name); err != nil {
+		if err := a.Customers.CheckParam(name); err != nil {
 			return nil, err
 		}
 		subjects = append(subjects, limiter.Subject{Param: name, Value: params[name]})
@@ -175,7 +176,7 @@ func (a *Admin) subjectsIn(params map[string]string) (subjects []limiter.Subject
 }
 
 // hasOtherParams reports whether the key of a refusal has another value for one of the params.
-func hasOtherParams(r *limiter.Refusal, params map[string]string) bool {
+func hasOtherParams(r *customers.Refusal, params map[string]string) bool {
 	refused, _ := url.ParseQuery(r.Params) // a node has encoded it
 	for name, value := range params {
 		if refused.Has(name) && refused.Get(name) != value {
@@ -187,7 +188,7 @@ func hasOtherParams(r *limiter.Refusal, params map[string]string) bool {
 
 func (a *Admin) search(ctx context.Context, e *adminapi.Explanation, s *adminapi.Selector) server.Answer {
 	var known []string
-	a.Limiter.EachOutcome(func(name string, _ bool, _ *limiter.Outcomes) { known = append(known, name) })
+	a.Engine.InForce().EachOutcome(func(name string, _ bool, _ *engine.Outcomes) { known = append(known, name) })
 	switch {
 	case s.Bucket != "" && !slices.Contains(known, s.Bucket):
 		return badRequest("bucket", fmt.Sprintf("unknown bucket %.120q%s", s.Bucket, english.DidYouMean(s.Bucket, known))).Answer()
@@ -198,16 +199,16 @@ func (a *Admin) search(ctx context.Context, e *adminapi.Explanation, s *adminapi
 	if err != nil {
 		return server.BadRequest(err).Answer()
 	}
-	search := limiter.Search{Bucket: s.Bucket}
+	search := customers.Search{Bucket: s.Bucket}
 	for _, subject := range subjects {
-		search.Values = append(search.Values, a.Limiter.Value(subject.Param, subject.Value))
+		search.Values = append(search.Values, a.Customers.Value(subject.Param, subject.Value))
 	}
 	if s.Key != "" {
-		search.Values = []uint64{a.Limiter.Value("", s.Key)}
+		search.Values = []uint64{a.Customers.Value("", s.Key)}
 	}
 	var shadows sync.WaitGroup
 	shadows.Go(func() { e.Shadow = a.collectShadows(ctx, search) })
-	e.Refusals, e.Missing = collectRefusals(ctx, a.Cluster, searchQuery, search, a.Limiter.Search(ctx, search))
+	e.Refusals, e.Missing = collectRefusals(ctx, a.Cluster, searchQuery, search, a.Customers.Search(ctx, search))
 	shadows.Wait()
 	if s.Key != "" { // a check counts in no bucket of the policy
 		e.Verdict = customers.Judge(false, nil, e.Refusals)
@@ -242,13 +243,13 @@ func (a *Admin) hashOf(who *adminapi.Person) (uint64, error) {
 	case who.Hash != "":
 		return parseHash(who.Hash)
 	case who.Account != "":
-		return a.Limiter.Owner(&policy.Caller{Account: who.Account}), nil
+		return a.Customers.Owner(&policy.Caller{Account: who.Account}), nil
 	case who.IP == "":
 		return 0, badRequest("account", "missing; give an account, an ip or a caller_hash")
 	case clientip.IsNetwork(who.IP):
 		return a.networkHash("ip", who.IP)
 	}
-	hash, err := a.Limiter.Caller(&policy.Caller{IP: who.IP})
+	hash, err := a.Customers.Caller(&policy.Caller{IP: who.IP})
 	if err != nil {
 		return 0, badRequest("ip", "not an IP address")
 	}
@@ -256,7 +257,7 @@ func (a *Admin) hashOf(who *adminapi.Person) (uint64, error) {
 }
 
 // callersOf returns the person with each credential. Refusals show the applications of its bearer tokens.
-func callersOf(p *adminapi.Person, refusals []limiter.Refusal, declared []string) []policy.Caller {
+func callersOf(p *adminapi.Person, refusals []customers.Refusal, declared []string) []policy.Caller {
 	if p.Account == "" {
 		return []policy.Caller{{IP: p.IP}}
 	}
@@ -274,8 +275,8 @@ func callersOf(p *adminapi.Person, refusals []limiter.Refusal, declared []string
 }
 
 // networkOf returns the network whose block would cover the person. For a hash, only its refusals can tell.
-func networkOf(p *adminapi.Person, refusals []limiter.Refusal) netip.Prefix {
-	i := slices.IndexFunc(refusals, func(r limiter.Refusal) bool { return r.Reason == limiter.ReasonBlocked && r.Credential == "" })
+func networkOf(p *adminapi.Person, refusals []customers.Refusal) netip.Prefix {
+	i := slices.IndexFunc(refusals, func(r customers.Refusal) bool { return r.Reason == limiter.ReasonBlocked && r.Credential == "" })
 	if p.Hash != "" && i >= 0 {
 		return subnetOf(refusals[i].IP)
 	}
@@ -286,7 +287,7 @@ func networkOf(p *adminapi.Person, refusals []limiter.Refusal) netip.Prefix {
 func (a *Admin) accountOf(hash uint64, e *adminapi.Explanation) string {
 	for _, r := range slices.Concat(e.Refusals, e.Shadow) {
 		// The refusals of an address include those of accounts that come from there.
-		caller, _ := a.Limiter.Caller(&policy.Caller{Account: r.Account, Credential: &r.Credential, Application: r.Application})
+		caller, _ := a.Customers.Caller(&policy.Caller{Account: r.Account, Credential: &r.Credential, Application: r.Application})
 		if caller == hash {
 			return r.Account
 		}
@@ -299,16 +300,16 @@ func (a *Admin) blocksOf(callers []policy.Caller, hash uint64, network netip.Pre
 	found := []adminapi.CallerBlock{}
 	for _, b := range a.Cluster.Blocks() {
 		i := slices.IndexFunc(callers, func(c policy.Caller) bool {
-			caller, err := a.Limiter.Caller(&c)
+			caller, err := a.Customers.Caller(&c)
 			return err == nil && caller == b.Caller
 		})
 		switch {
 		case i >= 0:
 			found = append(found, adminapi.CallerBlock{Block: a.describeBlock(b), Credential: callers[i].Kind(), Application: callers[i].Application})
-		case network.IsValid() && b.Caller == a.Limiter.Subnet(network.Addr()):
+		case network.IsValid() && b.Caller == a.Customers.Subnet(network.Addr()):
 			found = append(found, adminapi.CallerBlock{Block: a.describeBlock(b), Network: network.String()})
 		case b.Caller == hash:
-			found = append(found, adminapi.CallerBlock{Block: a.describeBlock(b), Network: a.Limiter.History().Blocked(hash).Network})
+			found = append(found, adminapi.CallerBlock{Block: a.describeBlock(b), Network: a.Customers.History.Blocked(hash).Network})
 		}
 	}
 	return found
@@ -317,8 +318,8 @@ func (a *Admin) blocksOf(callers []policy.Caller, hash uint64, network netip.Pre
 // collectRefusals returns the refusals of all members, the latest first, and the members whose refusals are missing.
 // Those include failed members, which may have refused the customer a moment ago.
 func collectRefusals[Q any](
-	ctx context.Context, c *cluster.Cluster, q query.Query[Q, []limiter.Refusal], question Q, own []limiter.Refusal,
-) (all []limiter.Refusal, missing []string) {
+	ctx context.Context, c *cluster.Cluster, q query.Query[Q, []customers.Refusal], question Q, own []customers.Refusal,
+) (all []customers.Refusal, missing []string) {
 	limited, cancel := context.WithTimeout(ctx, c.QueryTimeout()) // each node looks at buckets of others
 	defer cancel()
 	replies, _ := q.AskAll(limited, c, question)
@@ -333,26 +334,26 @@ func collectRefusals[Q any](
 	for _, r := range found {
 		all = addRefusal(all, r)
 	}
-	slices.SortStableFunc(all, func(a, b limiter.Refusal) int { return b.Last.Compare(a.Last) })
+	slices.SortStableFunc(all, func(a, b customers.Refusal) int { return b.Last.Compare(a.Last) })
 	return all, missing
 }
 
 // collectShadows returns what limits in shadow mode would have refused on all members, if the policy has such limits.
-func (a *Admin) collectShadows(ctx context.Context, search limiter.Search) []limiter.Refusal {
+func (a *Admin) collectShadows(ctx context.Context, search customers.Search) []customers.Refusal {
 	hasShadows := false
-	a.Limiter.EachOutcome(func(_ string, isShadow bool, _ *limiter.Outcomes) { hasShadows = hasShadows || isShadow })
+	a.Engine.InForce().EachOutcome(func(_ string, isShadow bool, _ *engine.Outcomes) { hasShadows = hasShadows || isShadow })
 	if !hasShadows {
 		return nil
 	}
 	search.Shadow = true
 	// Shadows change no verdict, and the answer names the members that miss the query for real refusals.
-	shadows, _ := collectRefusals(ctx, a.Cluster, searchQuery, search, a.Limiter.Search(ctx, search))
+	shadows, _ := collectRefusals(ctx, a.Cluster, searchQuery, search, a.Customers.Search(ctx, search))
 	return shadows
 }
 
 // addRefusal adds a refusal to the list, or to an entry that looks the same.
-func addRefusal(all []limiter.Refusal, r limiter.Refusal) []limiter.Refusal {
-	i := slices.IndexFunc(all, func(k limiter.Refusal) bool {
+func addRefusal(all []customers.Refusal, r customers.Refusal) []customers.Refusal {
+	i := slices.IndexFunc(all, func(k customers.Refusal) bool {
 		return k.Reason == r.Reason && k.Bucket == r.Bucket && k.Credential == r.Credential &&
 			k.Application == r.Application && k.Route == r.Route && k.IP == r.IP && k.Params == r.Params &&
 			k.Shadow == r.Shadow && k.CallerHash == r.CallerHash && k.Account == r.Account

@@ -30,7 +30,7 @@ func takeWith(s *limitertest.Nodes, bucket, params, fields string) {
 }
 
 func previewPolicy(s *limitertest.Nodes, buckets string) *preview.Effect {
-	return s.Next().Effects().OfPolicy(s.T.Context(), limitertest.Parse(s.T, "version: 1\nbuckets:\n"+buckets))
+	return s.Next().CustomerService().Previewer.OfPolicy(s.T.Context(), limitertest.Parse(s.T, "version: 1\nbuckets:\n"+buckets))
 }
 
 // changesOf returns the changes of an effect, such as "m org:acme 5: 10 to 5!". The mark means that a limit refuses.
@@ -201,12 +201,12 @@ func TestPreviewOfAPolicyCountsEachCustomerOnce(t *testing.T) {
 		same(t, "the fullest", changesOf(e), "a org:8 8: 9 to 3!; b org:8 8: 9 to 3!; a org:7 7: 9 to 3!; b org:7 7: 9 to 3!; a org:6 6: 9 to 3!")
 		e = previewPolicy(s, fmt.Sprintf(rules, 10))
 		same(t, "a higher limit", fmt.Sprint(e.LockedOut, e.Freed, e.IsHarmless()), "0 1 true")
-		same(t, "exhausted", *s.Next().Effects().Exhausted(t.Context()), overview.Exhausted{Customers: 1, Of: 10, Complete: true})
+		same(t, "exhausted", *s.Next().CustomerService().Previewer.Exhausted(t.Context()), overview.Exhausted{Customers: 1, Of: 10, Complete: true})
 
 		s.Network.Isolate("c")
-		e = s.Limiters[0].Effects().OfPolicy(t.Context(), limitertest.Parse(t, "version: 1\nbuckets:\n"+fmt.Sprintf(rules, 10)))
+		e = s.Limiters[0].CustomerService().Previewer.OfPolicy(t.Context(), limitertest.Parse(t, "version: 1\nbuckets:\n"+fmt.Sprintf(rules, 10)))
 		same(t, "without a node", fmt.Sprint(len(e.Incomplete), e.IsHarmless()), "2 false") // its counts and its names
-		same(t, "a census without a node", s.Limiters[0].Effects().Exhausted(t.Context()).Complete, false)
+		same(t, "a census without a node", s.Limiters[0].CustomerService().Previewer.Exhausted(t.Context()).Complete, false)
 	})
 }
 
@@ -326,7 +326,7 @@ func TestMarksSayWhatOverrulesAnOverride(t *testing.T) {
 		marks := func(subject limiter.Subject) string {
 			l, list := s.Next(), []string{}
 			for _, o := range l.Overrides(subject) {
-				for _, mark := range l.Effects().Marks(true).Overruled(&o) {
+				for _, mark := range l.CustomerService().Previewer.Marks(true).Overruled(&o) {
 					list = append(list, o.Name+": "+mark)
 				}
 			}
@@ -379,17 +379,17 @@ func TestInertOverridesAreCountedAfterEachChange(t *testing.T) {
 			_, err := other.SetOverrides(t.Context(), "anna", limiter.Override{Subject: limitertest.Org(name), Flags: []string{"PRO"}, Until: until})
 			same(t, "error", err, nil)
 		}
-		inert := func() int { return renamed.Effects().Inert().Count }
+		inert := func() int { return renamed.CustomerService().Previewer.Inert().Count }
 		renamed.SetPolicy(limitertest.Parse(t, "version: 1\nbuckets:\n"+fmt.Sprintf(rules, "TEAM")))
 		same(t, "without overrides", inert(), 0)
 		set("a", time.Time{})
 		set("b", s.Clock.Now().Add(time.Hour))
 		same(t, "set through another node", inert(), 2)
-		same(t, "which can apply them", other.Effects().Inert().Count, 0)
-		same(t, "in a preview", fmt.Sprint(*other.Effects().OfPolicy(t.Context(), renamed.Policy()).Inert),
+		same(t, "which can apply them", other.CustomerService().Previewer.Inert().Count, 0)
+		same(t, "in a preview", fmt.Sprint(*other.CustomerService().Previewer.OfPolicy(t.Context(), renamed.Policy()).Inert),
 			`{2 [{override of org=a flags: no bucket with params.org in its key has the plan "PRO"; use TEAM} `+
 				`{override of org=b flags: no bucket with params.org in its key has the plan "PRO"; use TEAM}]}`)
-		same(t, "they are no news", renamed.Effects().OfPolicy(t.Context(), limitertest.Parse(t, "version: 1\nbuckets:\n"+fmt.Sprintf(rules, "BIG"))).Inert, nil)
+		same(t, "they are no news", renamed.CustomerService().Previewer.OfPolicy(t.Context(), limitertest.Parse(t, "version: 1\nbuckets:\n"+fmt.Sprintf(rules, "BIG"))).Inert, nil)
 		s.On("01-02")
 		same(t, "after an end", inert(), 1)
 		renamed.SetPolicy(other.Policy())
@@ -412,7 +412,7 @@ type amounts = map[string]int64
 func TestReleasedFunctionsOfTheSourceReadCounts(t *testing.T) {
 	limitertest.WithBuckets(t, "  b: {limit: 2, period: month, key: [params.org], block_for: 1h}", func(t *testing.T, s *limitertest.Nodes) {
 		same(t, "allowed", s.Take(3, "b", "acme", `"billing_day":20`), 2)
-		v := s.Next().Effects()
+		v := s.Next().CustomerService().Previewer
 		v.Flush(t.Context())
 		c := v.Policy().CountersOf(v.Keys, []limiter.Subject{acme}, policy.Arrival{Now: v.Now, Overrides: v.Overrides, Names: v.Names})[0]
 		found := []names.Name{c.Name}

@@ -77,7 +77,7 @@ func TestPreviewListsEachEditThatIsNotKnownToBeHarmless(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := limitertest.StartNodes(t, limitertest.Config{Policy: limitertest.Parse(t, shop), Names: []string{"a"}})
 		for _, edit := range edits {
-			e := s.Next().Effects().OfPolicy(t.Context(), limitertest.Parse(t, strings.NewReplacer(edit.replace...).Replace(shop)))
+			e := s.Next().CustomerService().Previewer.OfPolicy(t.Context(), limitertest.Parse(t, strings.NewReplacer(edit.replace...).Replace(shop)))
 			same(t, fmt.Sprintf("%q", edit.replace), strings.Join(e.Unchecked, "; "), edit.want)
 			same(t, fmt.Sprintf("%q is harmless", edit.replace), e.IsHarmless(), edit.want == "")
 		}
@@ -139,7 +139,7 @@ func TestPreviewNamesTheEditsThatMayMakeRequestsInvalid(t *testing.T) {
 			{"  GET /users: [spare]\n", "", ""},
 			{"limit: 5000", "limit: 1000", ""},
 		} {
-			e := s.Next().Effects().OfPolicy(t.Context(), limitertest.Parse(t, strings.Replace(rules, edit.old, edit.new, 1)))
+			e := s.Next().CustomerService().Previewer.OfPolicy(t.Context(), limitertest.Parse(t, strings.Replace(rules, edit.old, edit.new, 1)))
 			same(t, edit.old+" to "+edit.new, strings.Join(e.Invalid, "; "), edit.want)
 		}
 	})

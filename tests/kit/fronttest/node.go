@@ -176,8 +176,6 @@ func NewFront(t testing.TB, s Setup) *Node {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n.Limiter.ServeCalendars()
-	n.Limiter.ServeNames()
 	n.ReloadPolicy = func() ([]file.Problem, error) { return nil, errors.New("no file") }
 	n.Front = Build(n, s, log)
 	if s.Tokens != "" {

@@ -1,7 +1,9 @@
 package limitertest
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -82,7 +84,7 @@ func StartNodes(t *testing.T, config Config) *Nodes {
 	for i, c := range n.Clusters {
 		check(t, c.AwaitOwn(t.Context()))
 		if c.Self() != config.Silent {
-			n.Limiters[i].LearnCalendars(t.Context())
+			n.Limiters[i].Engine().LearnCalendars(t.Context())
 		}
 	}
 	return n
@@ -106,9 +108,10 @@ func (n *Nodes) open(config *Config, m ring.Member, view *ring.View) {
 		}
 	}})
 	check(n.T, err)
-	if m.Name != config.Silent {
-		l.ServeCalendars()
-		l.ServeNames()
+	if m.Name == config.Silent {
+		for _, subject := range []string{"calendars", "calendars-digest", "names.propose", "names.admit", "names.dropped", "names.settle"} {
+			c.HandleQueries(subject, func(context.Context, string) (string, error) { return "", errors.ErrUnsupported })
+		}
 	}
 	if config.BeforeOpen != nil {
 		config.BeforeOpen(c, n.Clock)
