@@ -31,6 +31,9 @@ type MemberStatus struct {
 	Restoring  bool              `json:"restoring,omitzero"` // it runs a restore
 	Unmerged   int               `json:"unmerged,omitzero"`  // partitions whose holders have yet to get its counts
 
+	// FilesIntact is true if it has loaded all that it had stored. It is nil if the member does not say, as in release 0.21.
+	FilesIntact *bool `json:"files_intact,omitzero"`
+
 	// HeadroomUnknown is true while its counts move or a member is missing. The fault no_headroom then neither begins nor ends.
 	HeadroomUnknown bool `json:"headroom_unknown,omitzero"`
 	// LargePartition describes a partition that it holds with far more counts than the others, if there is one.
@@ -47,6 +50,7 @@ func (c *Cluster) Status() MemberStatus {
 	s.Faults = append(s.Faults, c.lagFaults()...)
 	s.Attendance = c.roll.Attendance()
 	s.Unmerged = c.unmerged()
+	s.FilesIntact = new(c.config.HasBadFile == nil || !c.config.HasBadFile())
 	s.LargePartition = c.describeLarge()
 	if misses := c.config.MissesMember; misses != nil {
 		countsMove := s.LiveCounts > 0 && !c.Settled(c.View())

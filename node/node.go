@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weir/cluster"
@@ -119,6 +120,7 @@ type Node struct {
 	reloading                     context.Context // ends when the node reads no further files
 	stopReloading                 context.CancelFunc
 	damagedRecords                background[bool] // the copy of a damaged file exists
+	hasBadRecords                 atomic.Bool      // that copy exists, or the file of records is unusable
 
 	closing  sync.Once
 	closeErr error

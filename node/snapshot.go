@@ -17,6 +17,7 @@ import (
 
 	"weir/cluster/snapshot"
 	"weir/internal/faults"
+	"weir/internal/features"
 	"weir/internal/storage/changelog"
 	"weir/policy"
 )
@@ -147,8 +148,8 @@ func (n *Node) openSnapshots() (*snapshots, error) {
 func (s *snapshots) checkDamage() {
 	kept, text := s.path+".changes"+changelog.DamagedSuffix, ""
 	if _, err := os.Lstat(kept); err == nil {
-		text = "found damage in its changes, and loaded the intact part. Other nodes supply the rest, if they have it; otherwise some counts are wrong. " +
-			"Check the counts, then delete the damaged copy " + kept
+		text = features.DamagedChanges + ", and loaded the intact part. Other nodes supply the rest, if they have it; " +
+			"otherwise some counts are wrong. Check the counts, then delete the damaged copy " + kept
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -156,6 +157,13 @@ func (s *snapshots) checkDamage() {
 		s.damage = text
 		s.publish()
 	}
+}
+
+// hasDamage reports whether checkDamage has found that copy.
+func (s *snapshots) hasDamage() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.damage != ""
 }
 
 func (s *snapshots) start() {

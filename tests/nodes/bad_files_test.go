@@ -1,6 +1,7 @@
 package nodes
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -35,6 +36,7 @@ func TestUsageIsIncompleteAfterAStartOnBadFiles(t *testing.T) {
 		"damaged snapshot": {flip(""), faults.Snapshot, "the cluster reports that the counts of 1021 of 1021 partitions"},
 		"damaged changes":  {flip(".changes"), faults.Snapshot, unread},
 		"damaged records":  {flip(".records"), faults.Records, unread},
+		"unusable records": {spoilRecords, faults.Records, unread},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -71,13 +73,25 @@ func TestUsageIsIncompleteAfterAStartOnBadFiles(t *testing.T) {
 			if !board.Has(c.fault) {
 				t.Errorf("the faults are %v, want %s", board.List(), c.fault)
 			}
-			if name == "damaged changes" {
-				if err := os.Remove(filepath.Join(dir, "snapshot.changes.damaged")); err != nil {
+			obstacle := map[string]string{"damaged changes": "snapshot.changes.damaged", "unusable records": "snapshot.records"}[name]
+			if obstacle != "" {
+				if err := os.Remove(filepath.Join(dir, obstacle)); err != nil {
 					t.Fatal(err)
 				}
-				nodetest.Eventually(t, "the fault ends with the copy", func() bool { return !board.Has(c.fault) })
+				nodetest.Eventually(t, "the fault ends with the file", func() bool { return !board.Has(c.fault) })
+				if got := incomplete(second); got != "" {
+					t.Errorf("without the file the list is incomplete: %s", got)
+				}
 			}
 		})
+	}
+}
+
+// spoilRecords puts a directory in the place of the file of records.
+func spoilRecords(t *testing.T, dir string) {
+	path := filepath.Join(dir, "snapshot.records")
+	if err := errors.Join(os.Remove(path), os.Mkdir(path, 0o700)); err != nil {
+		t.Fatal(err)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
@@ -62,10 +63,16 @@ func (l *ledger) expectUsage(node int) {
 			Key  struct{ Org string }
 			Used int64
 		}
+		Incomplete []string
 	}
 	status, text := l.Get(l.Net.At(node, 8081) + "/v1/usage?bucket=reported")
 	if status != http.StatusOK || json.Unmarshal([]byte(text), &list) != nil {
 		l.T.Fatalf("usage at node %d: HTTP %d %.200s", node, status, text)
+	}
+	isMixed := slices.ContainsFunc(l.nodes(), func(other int) bool { return l.versions[other] != "current" })
+	doubts := strings.Contains(strings.Join(list.Incomplete, "\n"), "runs an earlier release")
+	if want := isMixed && l.versions[node] == "current"; doubts != want {
+		l.T.Fatalf("node %d of %s gives these reasons for an incomplete list: %q", node, l.versions[node], list.Incomplete)
 	}
 	listed := map[string]int64{}
 	for _, row := range list.Usage {

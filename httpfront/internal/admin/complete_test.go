@@ -1,6 +1,7 @@
 package admin_test
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"runtime"
@@ -84,6 +85,46 @@ func TestBackupNamesTheMemberWhoseNamesDoNotArrive(t *testing.T) {
 		same(t, "the file", err, nil)
 		same(t, "why it is incomplete", strings.Join(end.Incomplete, "|"), "n3"+unconfirmed)
 	})
+}
+
+func TestAnswersGoByWhatMembersSayOfTheirFiles(t *testing.T) {
+	const (
+		damaged = "n2 could not load all of its files; see weir status"
+		unknown = "n2 runs an earlier release, which does not say whether it could load all of its files; " +
+			"see weir status, and try again after the upgrade"
+		fault = `"faults":[{"kind":"records","text":"found damage in its records"}]`
+	)
+	for name, c := range map[string]struct{ status, list, backup string }{
+		"a healthy node":       {"", "", ""},
+		"a bad file":           {`{"files_intact":false}`, damaged, damaged},
+		"only words of damage": {`{"files_intact":true,` + fault + `}`, "", ""},
+		"0.21":                 {`{"faults":[{"kind":"clock","text":"is late"}]}`, unknown, ""},
+		"0.21 with a bad file": {`{` + fault + `}`, unknown, unknown},
+	} {
+		t.Run(name, func(t *testing.T) {
+			virtually(t, func(t *testing.T, w *world) {
+				s := backedUp(reported)
+				s.Members = []ring.Member{member("n1", ring.Active), member("n2", ring.Active)}
+				n1 := w.NewFront(s)
+				s.Name = "n2"
+				n2 := w.NewFront(s)
+				if c.status != "" {
+					n2.Cluster.HandleQueries("status", func(context.Context, string) (string, error) { return c.status, nil })
+				}
+				n1.Join()
+				n2.Join()
+				n1.Serve()
+				w.Settle(n1, n2)
+				welcome(n2, 0, 10)
+				total, incomplete := usageList(n1)
+				same(t, "the customers", total, 10)
+				same(t, "why the list is incomplete", incomplete, c.list)
+				_, end, err := backupfile.Verify(strings.NewReader(n1.Send("GET", n1.Admin+"/v1/backup", "").Body), func(int, int) {})
+				same(t, "the file", err, nil)
+				same(t, "why the backup is incomplete", strings.Join(end.Incomplete, "|"), c.backup)
+			})
+		})
+	}
 }
 
 func TestListNeedsNoConfirmationOfAMemberThatFailsOrLeaves(t *testing.T) {

@@ -54,7 +54,7 @@ func (a *Admin) previewPolicy(r *server.Request) server.Answer {
 // withLosses adds to an effect why its counts may be too low.
 func (a *Admin) withLosses(ctx context.Context, e *preview.Effect) *preview.Effect {
 	if len(e.Buckets) > 0 {
-		e.Incomplete = a.addLosses(ctx, e.Incomplete, 0)
+		e.Incomplete = a.addLosses(ctx, e.Incomplete, 0, false)
 	}
 	return e
 }

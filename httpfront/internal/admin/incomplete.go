@@ -1,6 +1,7 @@
 package admin
 
 // Whatever makes a list of counts incomplete is also a fault. Both come from the same reports of the members.
+// The only exception is a member of an earlier release, see describeDamage.
 
 import (
 	"context"
@@ -73,8 +74,9 @@ func pause(ctx context.Context, deadline time.Time) bool {
 }
 
 // addLosses adds to the reasons for which an answer is incomplete why counts may be too low. Only a member itself knows
-// what it has lost. For patience, see reports; an answer that is incomplete anyway does not wait.
-func (a *Admin) addLosses(ctx context.Context, reasons []string, patience time.Duration) []string {
+// what it has lost. For patience, see reports; an answer that is incomplete anyway does not wait. For
+// needsProof, see describeDamage.
+func (a *Admin) addLosses(ctx context.Context, reasons []string, patience time.Duration, needsProof bool) []string {
 	if len(reasons) > 0 {
 		patience = 0
 	}
@@ -90,7 +92,7 @@ func (a *Admin) addLosses(ctx context.Context, reasons []string, patience time.D
 	if absent := absentMembers(reported); len(absent) > 0 {
 		reasons = append(reasons, "the cluster "+describeRestart(absent))
 	}
-	return append(reasons, describeDamage(reported)...)
+	return append(reasons, describeDamage(reported, needsProof)...)
 }
 
 // absentMembers returns the members that have not returned since the cluster stopped, see [roster.Absent].
@@ -131,21 +133,23 @@ func (a *Admin) notReturned(reported map[string]cluster.MemberStatus) (list []ov
 	return list
 }
 
-// damages has the words by which a fault says that a node could not load all that it had stored. The kind does not
-// tell, because it also stands for a full disk, which loses nothing while nodes run.
-var damages = []string{"found damage in its changes", "found damage in its records", "cannot use its records in"}
-
 // describeDamage says which members may lack counts or names because of a bad file.
-func describeDamage(all map[string]cluster.MemberStatus) (reasons []string) {
+//
+// A member of release 0.21 does not say whether it does. A list of usage needs proof, so it names every such member. Other
+// answers name it only if it has a fault of its files, or no backup would be complete during an upgrade.
+func describeDamage(all map[string]cluster.MemberStatus, needsProof bool) (reasons []string) {
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		if slices.ContainsFunc(all[name].Faults, isDamage) {
+		switch s := all[name]; {
+		case s.FilesIntact == nil:
+			if needsProof || slices.ContainsFunc(s.Faults, isAboutFiles) {
+				reasons = append(reasons, name+" runs an earlier release, which does not say whether it could load all of its files; "+
+					"see weir status, and try again after the upgrade")
+			}
+		case !*s.FilesIntact:
 			reasons = append(reasons, name+" could not load all of its files; see weir status")
 		}
 	}
 	return reasons
 }
 
-func isDamage(f faults.Fault) bool {
-	stored := f.Kind == faults.Snapshot || f.Kind == faults.Records
-	return stored && slices.ContainsFunc(damages, func(words string) bool { return strings.Contains(f.Text, words) })
-}
+func isAboutFiles(f faults.Fault) bool { return f.Kind == faults.Snapshot || f.Kind == faults.Records }

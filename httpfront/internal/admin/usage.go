@@ -183,7 +183,7 @@ func (a *Admin) readUsage(ctx context.Context, q limiter.UsageQuery) (*usageList
 		return nil, err
 	}
 	list := &usageList{UsageList: counts, id: 1 + rand.Int64N(1<<32), query: describeQuery(q)}
-	list.incomplete = a.addLosses(ctx, append(records.DescribeUnconfirmed(counts.Unconfirmed), unmerged...), timing.Evidence)
+	list.incomplete = a.addLosses(ctx, append(records.DescribeUnconfirmed(counts.Unconfirmed), unmerged...), timing.Evidence, true)
 	list.total = counts.Len() + counts.Omitted
 	if q.Except != nil {
 		list.total += q.Except.Len()

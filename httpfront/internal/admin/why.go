@@ -96,7 +96,7 @@ func (a *Admin) examine(ctx context.Context, e *adminapi.Explanation, q limiter.
 		e.Limits = []adminapi.Standing{}
 	}
 	if slices.ContainsFunc(found.Limits, func(s limiter.Standing) bool { return leaky.KindLabelled(s.Kind).Calendar }) {
-		e.Incomplete = a.addLosses(ctx, nil, 0)
+		e.Incomplete = a.addLosses(ctx, nil, 0, false)
 	}
 }
 
