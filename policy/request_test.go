@@ -138,3 +138,16 @@ func TestFirstBadParameterIsNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestEmptyParamsCountTowardsTheBound(t *testing.T) {
+	p := mustParse(t, `{version: 1, buckets: {"a:b": {limit: 1000, window: 1h, key: []}}}`)
+	for n, want := range map[int]string{256: "<nil>", 257: "params: 257 values, at most 256"} {
+		req := policy.Request{Buckets: []string{"a:b"}, Params: map[string]string{}}
+		for i := range n {
+			req.Params[fmt.Sprint("p", i)] = ""
+		}
+		if err := p.Plan(new(policy.Plan), testKeys, &req, direct); fmt.Sprint(err) != want {
+			t.Errorf("%d params: got %v, want %s", n, err, want)
+		}
+	}
+}

@@ -21,3 +21,15 @@ routes: {"GET `+path+`": [b]}`))
 		}
 	}
 }
+
+func TestSuffixesAreBounded(t *testing.T) {
+	source := ordinary
+	for i := range 256 {
+		source += fmt.Sprintf("  GET /a/:id.v%d: []\n", i)
+	}
+	accepted(t, source)
+	const want = `p.yaml:262: route "GET /a/:id.json" has the suffix ".json"; write at most 256 different ones`
+	if got := strings.Join(refused(t, source+"  GET /a/:id.json: []\n"), "\n"); got != want {
+		t.Errorf("got %s\nwant %s", got, want)
+	}
+}
