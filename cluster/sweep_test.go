@@ -1,6 +1,11 @@
 package cluster
 
-import "testing"
+import (
+	"testing"
+	"time"
+
+	"weir/shard"
+)
 
 func TestRoomIsCrowdedFromFourFifths(t *testing.T) {
 	for _, c := range []struct {
@@ -11,4 +16,19 @@ func TestRoomIsCrowdedFromFourFifths(t *testing.T) {
 			t.Errorf("%d of %d: %t, want %t", c.held, c.capacity, got, c.want)
 		}
 	}
+}
+
+func TestSweepKeepsUpWithShortLivedInventedKeys(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		room := shard.NewRoom(400)
+		n, _ := w.node("n1", "n1:active", func(c *Config) { c.Room = room })
+		w.settle(n)
+		brief := rule(t, 1e6, 2*time.Hour) // a unit returns within 10 ms
+		for p := range uint32(400) {
+			n.Decide(t.Context(), one(check(p, 1, brief)), take)
+			time.Sleep(10 * time.Millisecond)
+		}
+		uncounted, _ := room.TurnedAway()
+		same(t, "uncounted requests", uncounted, int64(0))
+	})
 }

@@ -6,7 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"weir/cluster/txn"
 	"weir/leaky"
+	"weir/shard"
 )
 
 // Half of the callers need two counts of different owners, the others only one of them. Who
@@ -65,4 +67,63 @@ func TestRaceForTwoLargeBucketsAdmitsTheLimit(t *testing.T) {
 			}
 		})
 	}
+}
+
+// kindRule returns a rule of any kind.
+func kindRule(t *testing.T, kind leaky.Kind, limit int64, window time.Duration) leaky.Rule {
+	t.Helper()
+	r, err := leaky.NewRule(kind, limit, window)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r
+}
+
+// If one check of a group refuses, no count is charged. A check with PeekOnly can refuse, but is never
+// charged.
+func TestGroupTakesAllOrNothing(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		whole := atHolder(leaky.TakeAll)
+		for i, n := range w.together(three, "n1", "n2", "n3") {
+			p := owned(t, three, "n2 n3")
+			of := func(key uint64, kind leaky.Kind, limit int64) leaky.Check {
+				return check(p, uint64(i)*10+key, kindRule(t, kind, limit, 300*time.Hour))
+			}
+			wide, narrow := of(1, leaky.Bucket, 9), of(2, leaky.Cooldown, 1)
+			lockout := of(3, leaky.Lockout, 2)
+			peeked := lockout
+			peeked.PeekOnly = true
+			decide := func(round txn.Round, checks ...leaky.Check) string {
+				return show(n.Decide(t.Context(), one(checks...), round))
+			}
+			same(t, "all", decide(whole, wide, peeked, narrow), "+8 +2 +0")
+			same(t, "the last refuses", decide(whole, wide, peeked, narrow), "+8 +2 -0")
+			same(t, "nothing was taken", decide(peek, wide, lockout, narrow), "+8 +2 -0")
+			same(t, "failures", decide(take, lockout), "+1")
+			same(t, "failures", decide(take, lockout), "+0")
+			same(t, "locked", decide(whole, wide, peeked), "+8 -0")
+			same(t, "one by one the first is charged", decide(take, wide, peeked), "+7 -0")
+			same(t, "refunded", decide(refund, lockout, narrow), "+1 +1")
+			same(t, "open again", decide(whole, wide, peeked, narrow), "+6 +1 +0")
+		}
+	})
+}
+
+// The last check finds no room on the node. The group refunds the earlier checks, except the check with
+// Shadow, which has spent nothing.
+func TestGroupIsRefundedWithoutRoom(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		room := shard.NewRoom(2)
+		room.SetRefuse(true)
+		n, _ := w.node("n1", "n1:active", func(c *Config) { c.Room = room })
+		w.settle(n)
+		once := rule(t, 1, 300*time.Hour)
+		tried := check(1, 2, once)
+		same(t, "used up", show(n.Decide(t.Context(), one(tried), take)), "+0")
+		tried.Shadow = true
+		group := one(tried, check(1, 4, once), check(1, 6, once))
+		same(t, "room for one more", show(n.Decide(t.Context(), group, atHolder(leaky.TakeAll))), "+0 +1 -1")
+		tried.Shadow = false
+		same(t, "still used up", show(n.Decide(t.Context(), one(tried), take)), "-0")
+	})
 }
