@@ -48,13 +48,6 @@ func TestBanShowsTheSlotsThatAreStillHeld(t *testing.T) {
 	})
 }
 
-// posts returns a policy with one bucket of that name, which counts a cost.
-func posts(fields string) string {
-	return "version: 1\nbuckets: {posts: {counts: cost, key: [params.org], " + fields + "}}"
-}
-
-const asPro = `"caller":{"flags":["PRO"]}`
-
 func TestEditKeepsTheShareOfAPlanWithItsOwnPace(t *testing.T) {
 	for _, c := range []struct{ edit, before, after, want string }{
 		{"the bucket's window", "limit: 4, window: 1h, flags: {PRO: {limit: 5, burst: 10}}", "limit: 4, window: 3h, flags: {PRO: {limit: 5, burst: 10}}", "5/10"},

@@ -42,7 +42,7 @@ func TestRefundFindsTheCountOfItsTakeUnderEveryKey(t *testing.T) {
 func expectRefunds(t *testing.T, l *limiter.Limiter, rules, caller string) {
 	take := `"method":"GET","path":"/acme/7","caller":{` + caller + `}`
 	for range 5 {
-		decideText(t, l, refundOf(take, decideText(t, l, take)))
+		limitertest.DecideText(t, l, refundOf(take, limitertest.DecideText(t, l, take)))
 	}
 	same(t, rules+"\nfor "+caller, fmt.Sprint(spentIn(t, l, take)), "[0]")
 }
@@ -52,10 +52,10 @@ func TestReceiptOfAnotherCountIsWarnedOf(t *testing.T) {
 		var log strings.Builder
 		config := limiter.Config{Log: slog.New(slog.NewTextHandler(&log, nil))}
 		l, _, _ := limitertest.StartWith(t, config, edited, "n1")
-		d := decideText(t, l, searchOfAcme)
+		d := limitertest.DecideText(t, l, searchOfAcme)
 		warning := func(take string) string {
 			var answer struct{ Warning string }
-			refund := decideText(t, l, refundOf(take, d))
+			refund := limitertest.DecideText(t, l, refundOf(take, d))
 			same(t, "error", json.Unmarshal(refund.AppendJSON(nil), &answer), nil)
 			return answer.Warning
 		}
@@ -75,7 +75,7 @@ func TestCustomerWithALongNameInAPathKeepsItsCountAndStaysListed(t *testing.T) {
 		whole, long := strings.Repeat("x", 256), strings.Repeat("x", 16_000)
 		for i, org := range []string{whole, whole + "x", long, long + "x", "x" + strings.Repeat("%C3%A4", 200)} {
 			for range i + 1 {
-				decideText(t, s.Next(), `"method":"GET","path":"/orgs/`+org+`/search"`)
+				limitertest.DecideText(t, s.Next(), `"method":"GET","path":"/orgs/`+org+`/search"`)
 			}
 		}
 		time.Sleep(time.Second) // the names reach all nodes

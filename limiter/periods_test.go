@@ -225,3 +225,19 @@ func TestChargeAfterATakeOfNothingCountsUnderAChangedOverride(t *testing.T) {
 		same(t, "used", limitertest.Spent(s.Decide("tokens", "acme", `"action":"peek"`).Results[0]), 2)
 	})
 }
+
+func TestTakeThatWasPlannedBeforeARemovalStaysListed(t *testing.T) {
+	limitertest.WithPlans(t, 200, func(t *testing.T, s *limitertest.Nodes) {
+		s.Limiters = s.Limiters[:1]
+		s.Ask("monthly", "1", "")
+		s.Ask("monthly", "1", `"action":"refund","undo":["monthly"]`)
+		time.Sleep(200 * time.Millisecond)
+		var b limiter.Batch
+		b.Add(&policy.Request{Buckets: []string{"monthly"}, Params: map[string]string{"org": "1"}})
+		s.Next().CountAfter(t.Context(), &b, func() {
+			removed, _ := s.Next().Engine().PurgeNames(t.Context(), false)
+			same(t, "the purge", fmt.Sprint(removed, s.Usage(limiter.UsageQuery{})), "1")
+		})
+		same(t, "the list", s.Usage(limiter.UsageQuery{}), "[org:1] 1/100 01-01 to 02-01")
+	})
+}

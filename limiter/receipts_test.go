@@ -32,7 +32,7 @@ func refundOf(take string, d limiter.Decision) string {
 }
 
 func spentIn(t *testing.T, l *limiter.Limiter, take string) (spent []int64) {
-	for _, r := range decideText(t, l, take+`,"action":"peek"`).Results {
+	for _, r := range limitertest.DecideText(t, l, take+`,"action":"peek"`).Results {
 		spent = append(spent, limitertest.Spent(r))
 	}
 	return spent
@@ -66,7 +66,7 @@ func TestRefundReturnsItsTakeAfterAnEdit(t *testing.T) {
 			l := s.Next()
 			var d limiter.Decision
 			for range 101 {
-				d = decideText(t, l, take)
+				d = limitertest.DecideText(t, l, take)
 			}
 			s.Edit(strings.ReplaceAll(edited, c.from, c.to))
 			if c.override != nil {
@@ -75,7 +75,7 @@ func TestRefundReturnsItsTakeAfterAnEdit(t *testing.T) {
 			if strings.Contains(name, "window") {
 				s.Ask("hourly", "acme", `"action":"peek"`) // moves the count
 			}
-			decideText(t, l, refundOf(take, d))
+			limitertest.DecideText(t, l, refundOf(take, d))
 			s.Edit(edited)
 			s.Set(limiter.Override{Flags: []string{}})
 			same(t, name, fmt.Sprint(spentIn(t, l, take)), c.want)
@@ -87,13 +87,13 @@ func TestRefundsAreExactWhileNodesHaveOtherCosts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := limitertest.StartNodes(t, limitertest.Config{Policy: limitertest.Parse(t, edited)})
 		for range 50 {
-			decideText(t, s.Next(), searchOfAcme)
+			limitertest.DecideText(t, s.Next(), searchOfAcme)
 		}
 		for _, l := range s.Limiters {
 			l.SetPolicy(limitertest.Parse(t, strings.ReplaceAll(edited, ": 1}", ": 10}")))
 			for range 10 {
-				d := decideText(t, s.Next(), searchOfAcme)
-				decideText(t, s.Next(), refundOf(searchOfAcme, d))
+				d := limitertest.DecideText(t, s.Next(), searchOfAcme)
+				limitertest.DecideText(t, s.Next(), refundOf(searchOfAcme, d))
 				same(t, "counts", fmt.Sprint(spentIn(t, l, searchOfAcme)), "[50 50]")
 			}
 		}
@@ -104,8 +104,8 @@ func TestReceiptReturnsNothingToAnotherCount(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, _, _ := limitertest.Start(t, edited, "n1")
 		other := strings.Replace(searchOfAcme, "acme", "globex", 1)
-		decideText(t, l, other)
-		decideText(t, l, refundOf(other, decideText(t, l, searchOfAcme)))
+		limitertest.DecideText(t, l, other)
+		limitertest.DecideText(t, l, refundOf(other, limitertest.DecideText(t, l, searchOfAcme)))
 		same(t, "counts", fmt.Sprint(spentIn(t, l, other), spentIn(t, l, searchOfAcme)), "[1 1] [1 1]")
 	})
 }
@@ -115,8 +115,8 @@ func TestReceiptCoversEachRouteOfAnOddPath(t *testing.T) {
 		l, _, _ := limitertest.Start(t, edited+"  GET /orgs/:org/*: [{monthly: 5}]", "n1")
 		for _, c := range [][2]string{{"acme", "[5 1]"}, {"globex", "[5 6 2]"}} {
 			take := `"method":"GET","path":"/orgs/` + c[0] + `/../acme/search"`
-			decideText(t, l, take)
-			decideText(t, l, refundOf(take, decideText(t, l, take)))
+			limitertest.DecideText(t, l, take)
+			limitertest.DecideText(t, l, refundOf(take, limitertest.DecideText(t, l, take)))
 			same(t, take, fmt.Sprint(spentIn(t, l, take)), c[1])
 		}
 	})

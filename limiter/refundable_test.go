@@ -36,42 +36,42 @@ func withRefunds(t *testing.T, test func(t *testing.T, l *limiter.Limiter, log *
 
 // usedByAcme returns the counts of daily and tokens.
 func usedByAcme(t *testing.T, l *limiter.Limiter) string {
-	d := decideText(t, l, searchOfAcme+`,"action":"peek"`)
+	d := limitertest.DecideText(t, l, searchOfAcme+`,"action":"peek"`)
 	return fmt.Sprint(d.Results[0].Used, d.Results[1].Used)
 }
 
 func TestUndoReturnsWhatTheTakeHasSpent(t *testing.T) {
 	withRefunds(t, func(t *testing.T, l *limiter.Limiter, _ *strings.Builder) {
 		const take = searchOfAcme + `,"costs":{"tokens":40}`
-		decideText(t, l, take)
-		d := decideText(t, l, take)
+		limitertest.DecideText(t, l, take)
+		d := limitertest.DecideText(t, l, take)
 		_, listed, _ := strings.Cut(string(d.AppendJSON(nil)), `"refundable":`)
 		daily, tokens := d.Refundable[0].Receipt, d.Refundable[1].Receipt
 		same(t, "answer", listed, `[{"bucket":"daily","statuses":["4xx"],"receipt":"`+daily+`"},{"bucket":"tokens","statuses":["500"],"within":3600,"receipt":"`+tokens+`"}]}`)
-		same(t, "beyond a limit in shadow mode", fmt.Sprint(decideText(t, l, take).Refundable), "[{daily [4xx] 0s "+daily+"}]")
-		same(t, "a peek", len(decideText(t, l, take+`,"action":"peek"`).Refundable), 0)
+		same(t, "beyond a limit in shadow mode", fmt.Sprint(limitertest.DecideText(t, l, take).Refundable), "[{daily [4xx] 0s "+daily+"}]")
+		same(t, "a peek", len(limitertest.DecideText(t, l, take+`,"action":"peek"`).Refundable), 0)
 		same(t, "before", usedByAcme(t, l), "9 80")
-		decideText(t, l, take+`,"action":"refund","undo":["daily"]`)
+		limitertest.DecideText(t, l, take+`,"action":"refund","undo":["daily"]`)
 		same(t, "one bucket", usedByAcme(t, l), "6 80")
-		decideText(t, l, take+`,"action":"refund","undo":["daily","tokens"]`)
+		limitertest.DecideText(t, l, take+`,"action":"refund","undo":["daily","tokens"]`)
 		same(t, "both", usedByAcme(t, l), "3 40")
 
 		takenAt, err := time.Parse(time.RFC3339, d.ReservedAt)
 		same(t, "error", err, nil)
 		yesterday := takenAt.AddDate(0, 0, -1).Format(time.RFC3339)
-		decideText(t, l, take+`,"action":"refund","undo":["daily"],"reserved_at":"`+yesterday+`"`)
+		limitertest.DecideText(t, l, take+`,"action":"refund","undo":["daily"],"reserved_at":"`+yesterday+`"`)
 		same(t, "a take of the last period", usedByAcme(t, l), "3 40")
 	})
 }
 
 func TestRefusedRequestSpendsNothingRefundable(t *testing.T) {
 	withRefunds(t, func(t *testing.T, l *limiter.Limiter, _ *strings.Builder) {
-		decideText(t, l, `"buckets":["user"]`)
+		limitertest.DecideText(t, l, `"buckets":["user"]`)
 		for _, fields := range []string{
 			`"buckets":["daily","user"],"params":{"org":"acme"}`,
 			`"method":"GET","path":"/orgs/acme/x/../search"`, // counts in both routes
 		} {
-			d := decideText(t, l, fields)
+			d := limitertest.DecideText(t, l, fields)
 			same(t, fields, fmt.Sprint(d.Status, d.Refundable), "429 []")
 			same(t, fields, usedByAcme(t, l), "0 0")
 		}

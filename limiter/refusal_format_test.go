@@ -31,7 +31,7 @@ response:
 			"json":    `403,"headers":{"Retry-After":"60","Shared":"x"},"body":{"code":-1003}`,
 			"html":    `403,"headers":{"Retry-After":"60","Content-Type":"text/html"},"body":"<p>html"`,
 		} {
-			d := decideText(t, l, `"buckets":["`+bucket+`"]`)
+			d := limitertest.DecideText(t, l, `"buckets":["`+bucket+`"]`)
 			_, answer, _ := strings.Cut(string(d.AppendJSON(nil)), `"status":`)
 			answer, _, _ = strings.Cut(answer, `,"effects"`)
 			same(t, bucket, answer, want)
@@ -46,7 +46,7 @@ func TestTightestChoosesTheDescribedBucket(t *testing.T) {
 buckets: {large: {limit: 1000, period: hour}, small: {limit: 10, window: 1500ms}}
 routes: {GET /: [{large: 900}, small]}
 response: {headers: {Main: "{bucket} {remaining} {cost} {window}"}, tightest: `+tightest+"}", "n1")
-			same(t, tightest, fmt.Sprint(decideText(t, l, `"route":"GET /"`).Headers), "[{Main "+want+"}]")
+			same(t, tightest, fmt.Sprint(limitertest.DecideText(t, l, `"route":"GET /"`).Headers), "[{Main "+want+"}]")
 		})
 	}
 }

@@ -16,6 +16,10 @@ func same[T comparable](t testing.TB, what string, got, want T) {
 
 var acme = limitertest.Org("acme")
 
+var posts = limitertest.Posts
+
+const asPro = limitertest.AsPro
+
 type amounts = map[string]int64
 
 var ofMonthly, ofLastMonth = limiter.UsageQuery{Bucket: "monthly"}, limiter.UsageQuery{Bucket: "monthly", Previous: true}

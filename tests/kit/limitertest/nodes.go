@@ -33,6 +33,14 @@ buckets:
 routes: {GET /: [user, monthly]}
 `
 
+// Posts returns a policy with one bucket named posts, which counts a cost.
+func Posts(fields string) string {
+	return "version: 1\nbuckets: {posts: {counts: cost, key: [params.org], " + fields + "}}"
+}
+
+// AsPro is the field of a request whose caller has the plan PRO.
+const AsPro = `"caller":{"flags":["PRO"]}`
+
 // Org returns an organisation.
 func Org(name string) limiter.Subject { return limiter.Subject{Param: "org", Value: name} }
 
@@ -226,4 +234,14 @@ func (n *Nodes) Usage(q limiter.UsageQuery) string {
 		rows = append(rows, fmt.Sprint(list.Unread, " unread"))
 	}
 	return strings.Join(rows, "; ")
+}
+
+// DecideText decides a request of the account 1 with these fields of JSON. It must be valid.
+func DecideText(t *testing.T, l *limiter.Limiter, fields string) limiter.Decision {
+	t.Helper()
+	var request policy.Request
+	check(t, json.Unmarshal([]byte(`{"caller":{"account":"1"},`+fields+"}"), &request))
+	d, err := l.Decide(t.Context(), &request)
+	check(t, err)
+	return d
 }

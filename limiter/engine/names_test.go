@@ -1,4 +1,4 @@
-package limiter_test
+package engine_test
 
 import (
 	"fmt"
@@ -9,7 +9,6 @@ import (
 
 	"weir/internal/records"
 	"weir/limiter"
-	"weir/policy"
 	"weir/tests/kit/limitertest"
 )
 
@@ -111,7 +110,7 @@ func TestListStaysIncompleteAfterACustomerWasLeftOut(t *testing.T) {
 func TestNodeThatStopsReportsItsWaitingNames(t *testing.T) {
 	withCrowd(t, func(t *testing.T, c *crowd) {
 		c.invent(200)
-		decideText(t, c.Limiters[0], `"buckets":["monthly"],"params":{"org":"acme"}`)
+		limitertest.DecideText(t, c.Limiters[0], `"buckets":["monthly"],"params":{"org":"acme"}`)
 		c.Limiters[0].Engine().SettleNames(t.Context())
 		same(t, "gaps", fmt.Sprint(c.Limiters[1].UsageGaps(false)), "[monthly]")
 		c.On("03-01")
@@ -142,7 +141,7 @@ func TestTakeThatRacesWithARemovalStaysListed(t *testing.T) {
 		for i := range 60 {
 			takes.Go(func() {
 				time.Sleep(time.Duration(i) * time.Millisecond / 4)
-				decideText(t, c.Limiters[i%3], fmt.Sprintf(`"buckets":["monthly"],"params":{"org":"%d"}`, i+1))
+				limitertest.DecideText(t, c.Limiters[i%3], fmt.Sprintf(`"buckets":["monthly"],"params":{"org":"%d"}`, i+1))
 			})
 		}
 		removed, _ := c.Next().Engine().PurgeNames(t.Context(), false)
@@ -151,18 +150,5 @@ func TestTakeThatRacesWithARemovalStaysListed(t *testing.T) {
 		list, _ := c.Next().Usage(t.Context(), limiter.UsageQuery{})
 		same(t, "the purge has come between the takes", 0 < removed && removed < 60, true)
 		same(t, "customers", list.Len(), 60)
-	})
-}
-
-func TestTakeThatWasPlannedBeforeARemovalStaysListed(t *testing.T) {
-	withCrowd(t, func(t *testing.T, c *crowd) {
-		c.Limiters = c.Limiters[:1]
-		c.invent(1)
-		var b limiter.Batch
-		b.Add(&policy.Request{Buckets: []string{"monthly"}, Params: map[string]string{"org": "1"}})
-		c.Next().CountAfter(t.Context(), &b, func() {
-			same(t, "the purge", fmt.Sprint(c.purge(), c.Usage(limiter.UsageQuery{})), "1")
-		})
-		same(t, "the list", c.Usage(limiter.UsageQuery{}), "[org:1] 1/100 01-01 to 02-01")
 	})
 }

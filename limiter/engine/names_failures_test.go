@@ -1,4 +1,4 @@
-package limiter_test
+package engine_test
 
 import (
 	"bytes"
@@ -51,7 +51,7 @@ func (c *crowd) flood(strangers int) {
 
 // use has an organisation use units through one node.
 func (c *crowd) use(node int, bucket, org string, units int) limiter.Decision {
-	return decideText(c.T, c.Limiters[node], fmt.Sprintf(`"buckets":[%q],"params":{"org":%q},"cost":%d`, bucket, org, units))
+	return limitertest.DecideText(c.T, c.Limiters[node], fmt.Sprintf(`"buckets":[%q],"params":{"org":%q},"cost":%d`, bucket, org, units))
 }
 
 // list returns the units of each organisation that has any, and whether the node knows of nothing that the list lacks.
@@ -249,7 +249,7 @@ buckets:
 			for account := range 16 {
 				c.Ask("plain", "", fmt.Sprintf(`"caller":{"account":"other%d"}`, account))
 			}
-			decideText(t, c.Next(), test.fields)
+			limitertest.DecideText(t, c.Next(), test.fields)
 			time.Sleep(200 * time.Millisecond)
 			same(t, test.onFull+" "+test.fields, c.gaps(), test.want)
 		})

@@ -1,7 +1,8 @@
-package limiter_test
+package customers_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -288,5 +289,19 @@ buckets:
 		same(t, "error", err, nil)
 		s.Edit(rules("false"))
 		same(t, "that it recurs", waitOfRefusal(t, l) > 0, true)
+	})
+}
+
+func TestPreviewDoesNotTakeANameFromBeforeReportForEverybody(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := limitertest.StartNodes(t, limitertest.Config{Policy: limitertest.Parse(t, sharedByPaths("false"))})
+		s.Set(limiter.Override{BillingDay: 15, Extra: amounts{"a::org": 5}})
+		takeOn(s, "GET /x/:org")
+		takeOn(s, "GET /x/:org")
+		s.Edit(sharedByPaths("true"))
+		lower := strings.Replace(sharedByPaths("true"), "limit: 9", "limit: 2", 1)
+		same(t, "locked out", s.Next().CustomerService().Previewer.OfPolicy(t.Context(), limitertest.Parse(t, lower)).LockedOut, 0)
+		s.Edit(lower)
+		same(t, "the next request", takeOn(s, "GET /x/:org"), "")
 	})
 }

@@ -1,4 +1,4 @@
-package limiter_test
+package preview_test
 
 import (
 	"fmt"
@@ -48,9 +48,9 @@ func TestPreviewOfAnOverrideSaysThatABanHidesOtherWindows(t *testing.T) {
 		{"one window", plain, plain, false},
 	} {
 		limitertest.WithBuckets(t, "  posts: {counts: cost, key: [params.org], "+c.before+"}", func(t *testing.T, s *limitertest.Nodes) {
-			s.Ask("posts", "acme", `"cost":4,`+asPro)
+			s.Ask("posts", "acme", `"cost":4,`+limitertest.AsPro)
 			s.Set(limiter.Override{Limits: amounts{"posts": 0}})
-			s.Edit(posts(c.after))
+			s.Edit(limitertest.Posts(c.after))
 			effect := s.Preview(limiter.Override{Subject: limitertest.Org("acme"), Limits: amounts{"posts": 4}})
 			same(t, "unknown with "+c.name, effect.Customer.Unknown, c.isUnknown)
 			same(t, "refused with "+c.name, effect.Customer.Refused, !c.isUnknown)
@@ -156,20 +156,6 @@ func TestPreviewOfAnOverrideSaysThatVisitorsMayMeetThatOfAnotherParam(t *testing
 		effect := s.Preview(limiter.Override{Subject: limitertest.Org("acme"), Extra: amounts{"seats": 1}})
 		same(t, "not checked", strings.Join(effect.Unchecked, "; "),
 			"seats: a limit may fall where a request also has the override of another part of the key")
-	})
-}
-
-func TestPreviewDoesNotTakeANameFromBeforeReportForEverybody(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := limitertest.StartNodes(t, limitertest.Config{Policy: limitertest.Parse(t, sharedByPaths("false"))})
-		s.Set(limiter.Override{BillingDay: 15, Extra: amounts{"a::org": 5}})
-		takeOn(s, "GET /x/:org")
-		takeOn(s, "GET /x/:org")
-		s.Edit(sharedByPaths("true"))
-		lower := strings.Replace(sharedByPaths("true"), "limit: 9", "limit: 2", 1)
-		same(t, "locked out", s.Next().CustomerService().Previewer.OfPolicy(t.Context(), limitertest.Parse(t, lower)).LockedOut, 0)
-		s.Edit(lower)
-		same(t, "the next request", takeOn(s, "GET /x/:org"), "")
 	})
 }
 
