@@ -241,3 +241,89 @@ func TestTakeThatWasPlannedBeforeARemovalStaysListed(t *testing.T) {
 		same(t, "the list", s.Usage(limiter.UsageQuery{}), "[org:1] 1/100 01-01 to 02-01")
 	})
 }
+
+// The customer's January has the same label as that of the policy, which the edit has made longer.
+func TestPeriodOfAnOverrideEndsOnTimeAfterAnEditOfTheCalendar(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		s.Edit(posts("limit: 100, period: month"))
+		s.Clock.Advance(20 * 24 * time.Hour)
+		s.Set(limiter.Override{Zone: "Europe/London"})
+		same(t, "January", s.Ask("posts", "acme", `"cost":100`), "100/100 until 02-01 00:00")
+		time.Sleep(time.Second) // the name reaches all nodes
+		s.Edit(posts("limit: 100, period: month, zone: America/New_York"))
+		s.Clock.Advance(time.Date(2026, time.February, 1, 0, 0, 10, 0, time.UTC).Sub(s.Clock.Now()))
+		same(t, "February", s.Ask("posts", "acme", `"cost":1`), "1/100 until 03-01 00:00")
+	})
+}
+
+func TestCountUnderAnotherBillingDaySurvivesAPauseOfReport(t *testing.T) {
+	const quota = "limit: 100, period: month"
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		s.Edit(posts(quota + ", report: true"))
+		s.Ask("posts", "acme", "")
+		s.Edit(posts(quota))
+		s.On("02-02")
+		same(t, "without report", s.Ask("posts", "acme", `"cost":100,"billing_day":20`), "100/100 until 02-20 00:00")
+		s.Edit(posts(quota + ", report: true"))
+		same(t, "with report", s.Ask("posts", "acme", ""), "bucket 100/100 until 02-20 00:00")
+	})
+}
+
+// Two zone databases can end one day an hour apart, so a holder looks for a missing count under such an end.
+func TestDayThatEndsAnHourAfterAnotherHasItsOwnCount(t *testing.T) {
+	const quota = "limit: 100, period: day, report: true, zone: "
+	t.Run("by an override", func(t *testing.T) {
+		limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+			s.Edit(posts(quota + "Europe/Berlin"))
+			s.Ask("posts", "acme", `"cost":100`)
+			time.Sleep(time.Second) // the name reaches all nodes
+			s.Set(limiter.Override{Zone: "Europe/London"})
+			s.Clock.Advance(23*time.Hour + 10*time.Minute)
+			same(t, "the short day", s.Ask("posts", "acme", ""), "1/100 until 01-02 00:00")
+		})
+	})
+	t.Run("by an edit", func(t *testing.T) {
+		limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+			s.Edit(posts(quota + "Europe/Berlin"))
+			s.Clock.Advance(23*time.Hour + 10*time.Minute)
+			same(t, "in Berlin", s.Ask("posts", "acme", `"cost":100`), "100/100 until 01-02 23:00")
+			time.Sleep(time.Second)
+			s.Edit(posts(quota + "Europe/London"))
+			s.Clock.Advance(time.Hour)
+			same(t, "the next day", s.Ask("posts", "acme", ""), "1/100 until 01-03 00:00")
+		})
+	})
+}
+
+func TestZoneOfAnOverrideWaitsForTheEndOfAnEditedPeriod(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		s.Edit(posts("limit: 100, period: hour, zone: Asia/Kolkata"))
+		s.Clock.Advance(31 * time.Minute)
+		s.Edit(posts("limit: 100, period: hour"))
+		same(t, "before", s.Ask("posts", "acme", ""), "1/100 until 01-01 01:00")
+		s.Set(limiter.Override{Zone: "Asia/Kolkata"})
+		same(t, "after", s.Ask("posts", "acme", ""), "2/100 until 01-01 01:00")
+	})
+}
+
+func TestZoneOfAnOverrideDoesNotContinueADayThatHasEnded(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		s.Edit(posts("limit: 100, period: day, zone: Europe/Berlin"))
+		s.Ask("posts", "acme", `"cost":100`)
+		s.Clock.Advance(23*time.Hour + 10*time.Minute)
+		s.Set(limiter.Override{Zone: "Europe/London"})
+		same(t, "the short day", s.Ask("posts", "acme", ""), "1/100 until 01-02 00:00")
+	})
+}
+
+// A block bans the bucket for takes, but not for charges.
+func TestEndedPeriodKeepsTheBanOfItsLastTakeAfterACharge(t *testing.T) {
+	withQuota(t, "", "limit: 10, report: true, enforce: false", func(t *testing.T, s *limitertest.Nodes) {
+		s.Set(limiter.Override{Name: limiter.BlockName, Blocked: true, Until: s.Clock.Now().Add(time.Hour)})
+		s.Decide("monthly", "acme", "")
+		time.Sleep(time.Second)
+		s.Decide("monthly", "acme", `"action":"charge","cost":2`)
+		s.On("02-01")
+		same(t, "January", s.Usage(ofLastMonth), "[org:acme] 3/0 01-01 to 02-01")
+	})
+}

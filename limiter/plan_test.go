@@ -3,6 +3,7 @@ package limiter_test
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/leaky"
@@ -55,18 +56,6 @@ func TestOverridesOfTwoSubjectsInOneKey(t *testing.T) {
 	})
 }
 
-func TestBlockedParamSpendsNothing(t *testing.T) {
-	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
-		s.Set(limiter.Override{Name: limiter.BlockName, Blocked: true, Until: s.Clock.Now().Add(time.Minute)})
-		request := &policy.Request{Route: "GET /", Params: policy.Params{"org": "acme"}, Caller: policy.Caller{Account: "ann"}}
-		d, _ := s.Next().Decide(t.Context(), request)
-		same(t, "refusal", fmt.Sprint(d.Reason, d.Headers[0]), "blocked{Retry-After 60}")
-		s.Clock.Advance(time.Minute)
-		d, _ = s.Next().Decide(t.Context(), request)
-		same(t, "left afterwards", fmt.Sprint(d.Results[0].Remaining, d.Results[1].Remaining), "1 99")
-	})
-}
-
 func TestKnownCustomerAllocatesNothing(t *testing.T) {
 	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
 		s.Set(limiter.Override{Flags: []string{"PRO"}, BillingDay: 3, Extra: amounts{"monthly": 1}})
@@ -80,5 +69,73 @@ func TestKnownCustomerAllocatesNothing(t *testing.T) {
 			l.PlanAndRecordName(t.Context(), &b)
 			same(t, "error", item.Err, nil)
 		}), 0)
+	})
+}
+
+func TestBanShowsTheSlotsThatAreStillHeld(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, _, _ := limitertest.Start(t, "version: 1\nglobal: {limit: 50, window: 1s}\nbuckets: {running: {limit: 2, hold: 1m, key: [params.org]}}", "n1")
+		request := policy.Request{Buckets: []string{"running"}, Params: policy.Params{"org": "acme"}, Caller: policy.Caller{Account: "1"}}
+		_, err := l.Decide(t.Context(), &request)
+		same(t, "error", err, nil)
+		request.Limits = amounts{"running": 0}
+		d, _ := l.Decide(t.Context(), &request)
+		same(t, "reason", d.Reason, limiter.ReasonBucket)
+		same(t, "held", d.Results[1].Used, 1)
+	})
+}
+
+func TestOwnLimitUnderABannedPlanHasTheBucketsBurst(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		s.Edit(posts("limit: 4, burst: 8, window: 1h, flags: {PRO: 0}"))
+		same(t, "take", s.Ask("posts", "acme", `"cost":3,"limits":{"posts":3},`+asPro), "3/6 until 01-01 01:00")
+	})
+}
+
+func TestCostAboveTheLimitWaitsForTheWindowOfItsPlan(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		s.Edit(posts("limit: 4, window: 1h, flags: {PRO: {limit: 4, window: 1m}}"))
+		same(t, "header", s.Decide("posts", "acme", `"cost":5,`+asPro).Headers[0], limiter.Header{"Retry-After", "60"})
+	})
+}
+
+func TestSlotIsReleasedAfterThePlanHasBecomeUnlimited(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		s.Edit("version: 1\nbuckets: {running: {limit: 1, hold: 1h, key: [params.org], flags: {PRO: unlimited}}}")
+		hold := fmt.Sprintf(`"hold":%q`, s.Decide("running", "acme", "").Hold)
+		s.Set(limiter.Override{Flags: []string{"PRO"}})
+		same(t, "held after a renewal", s.Decide("running", "acme", hold+`,"action":"renew"`).Results[0].Used, 1)
+		same(t, "held after the release", s.Decide("running", "acme", hold+`,"action":"release"`).Results[0].Used, 0)
+	})
+}
+
+func TestOverruledBanTakesNoExtraAway(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		s.Set(limiter.Override{Subject: limiter.Subject{Value: "ann"}, Limits: amounts{"seats": 0}, Extra: amounts{"seats": 2}})
+		s.Clock.Advance(time.Minute)
+		s.Set(limiter.Override{Limits: amounts{"seats": 6}})
+		same(t, "take", s.Ask("seats", "acme", `"caller":{"account":"ann"}`), "1/8 until 02-01 00:00")
+	})
+}
+
+func TestRememberedLimitBeatsAnUnlimitedPlan(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		s.Edit(posts("limit: 100, period: month, report: true, flags: {ALL: unlimited}"))
+		s.Set(limiter.Override{Flags: []string{"ALL"}})
+		s.Ask("posts", "acme", `"cost":5,"limits":{"posts":5}`)
+		s.On("01-02")
+		same(t, "peek", s.Ask("posts", "acme", `"action":"peek"`), "bucket 5/5 until 02-01 00:00")
+	})
+}
+
+func TestKeyWithAccountAndCallerGetsAnExtraOnce(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		s.Edit("version: 1\nbuckets: {monthly: {limit: 5, period: month, key: [account, caller], report: true}}")
+		s.Set(limiter.Override{Subject: limiter.Subject{Value: "ann"}, Extra: amounts{"monthly": 2}})
+		same(t, "the limit of a take", s.Decide("monthly", "acme", `"caller":{"account":"ann"}`).Results[0].Limit, 7)
+		list, err := s.Next().Usage(t.Context(), limiter.UsageQuery{})
+		same(t, "error", err, nil)
+		row, _ := list.At(0)
+		same(t, "the limit in the usage list", row.Limit, 7)
 	})
 }

@@ -9,10 +9,9 @@ import (
 	"time"
 
 	"weir/limiter"
+	"weir/policy"
 	"weir/tests/kit/effort"
 	"weir/tests/kit/limitertest"
-
-	"weir/policy"
 )
 
 const budget = "limit: 1000, report: true, notify: [80%, 100%]"
@@ -143,5 +142,29 @@ func TestOneRequestReachesEachThreshold(t *testing.T) {
 			firsts = append(firsts, slices.IndexFunc(events, func(other limiter.Event) bool { return other.ID == e.ID }))
 		}
 		same(t, "IDs", fmt.Sprint(firsts), "[0 1 2 3]")
+	})
+}
+
+func TestDebtIsShownBesideAQuotaWithNotices(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		s.Edit(`
+version: 1
+buckets:
+  posts: {limit: 4, window: 2h, counts: cost, key: [params.org], flags: {PRO: {limit: 4, window: 1h}}}
+  quota: {limit: 100, period: day, counts: cost, key: [params.org], notify: [80%]}`)
+		s.Ask("posts", "acme", `"cost":4,`+asPro)
+		_, decisions := list(s, `"buckets":["posts","quota"],"action":"charge","cost":3`)
+		same(t, "debt", decisions[0].Results[0].Debt, 3)
+	})
+}
+
+func TestNoticeOfAVisitorNamesNoOrganisation(t *testing.T) {
+	const bucket = "  seats: {limit: 1, period: month, key: [params.org, caller], report: true, notify: [100%]}"
+	limitertest.WithBuckets(t, bucket, func(t *testing.T, s *limitertest.Nodes) {
+		var keys []map[string]string
+		s.Notify = func(e limiter.Event) { keys = append(keys, e.Key) }
+		s.Take(1, "seats", "acme", `"caller":{"ip":"203.0.113.7"}`)
+		s.Take(1, "seats", "acme", `"caller":{"account":"7"}`)
+		same(t, "keys", fmt.Sprint(keys), "[map[] map[account:7 credential:session org:acme]]")
 	})
 }

@@ -4,10 +4,12 @@ package limiter_test
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/leaky"
 	"weir/policy"
+	"weir/tests/kit/limitertest"
 )
 
 // Thirty callers share 10 turns a second. Each gives up after 2 seconds, its work takes half a second, and a refused one
@@ -69,5 +71,37 @@ func TestBusyTenantHoldsNoOtherBackIfItWaitsForItsOwnLimitFirst(t *testing.T) {
 			same(t, "the wait of the busy chat", waitForEach("busy"), time.Duration(min(i, 1))*time.Second)
 			same(t, "the wait of another chat", waitForEach(string(rune('a'+i))), 0)
 		}
+	})
+}
+
+func TestShadowWithAWaitMayLieBetweenTwoLines(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		s.Edit(`
+version: 1
+buckets:
+  first:  {limit: 1, window: 1s, wait: 1m, key: [params.org]}
+  trial:  {limit: 1, window: 1s, wait: 1m, key: [], enforce: false}
+  second: {limit: 1, window: 2s, wait: 1m, key: [params.org]}
+routes: {GET /: [first, trial, second]}`)
+		const request = `"route":"GET /","can_wait":true`
+		_, decisions := list(s, request, request)
+		same(t, "delay", decisions[1].Delay, 2*time.Second)
+	})
+}
+
+func TestEmailLeavesABucketWithWaitInItsPlace(t *testing.T) {
+	const rules = `version: 1
+buckets:
+  sms: {limit: 1, window: 1h, wait: 1h, key: []}
+  monthly: {limit: 5, period: month, key: []}`
+	synctest.Test(t, func(t *testing.T) {
+		l, _, _ := limitertest.Start(t, rules, "n1")
+		request := policy.Request{Buckets: []string{"sms", "monthly"}, Email: "ann@example.com"}
+		for range 3 {
+			_, err := l.Decide(t.Context(), &request)
+			same(t, "error", err, nil)
+		}
+		d, _ := l.Decide(t.Context(), &policy.Request{Action: "peek", Buckets: []string{"monthly"}})
+		same(t, "used after two refusals", d.Results[0].Used, 1)
 	})
 }

@@ -145,3 +145,14 @@ func TestOverrideWithTheSameTermsKeepsItsPlace(t *testing.T) {
 		set("a part is inert", "B", "A")
 	})
 }
+
+func TestPeriodEndFollowsTheRememberedBillingDayOfAnAccount(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		ann := limiter.Subject{Value: "ann"}
+		s.Edit("version: 1\nbuckets: {monthly: {limit: 9, period: month, report: true}}")
+		s.Ask("monthly", "", `"caller":{"account":"ann"},"billing_day":20`)
+		s.On("01-21")
+		s.Set(limiter.Override{Subject: ann, Extra: amounts{"monthly": 1}, Until: limiter.PeriodEnd()})
+		same(t, "end", s.Next().Overrides(ann)[0].Until.UTC().Format(time.DateOnly), "2026-02-20")
+	})
+}

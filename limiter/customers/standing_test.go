@@ -7,11 +7,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"weir/limiter"
-	"weir/limiter/customers"
 	"weir/policy"
 	"weir/tests/kit/limitertest"
 )
@@ -41,41 +39,6 @@ daily 0/100 01-21 0 true `+ordinary+"\n<nil>")
 user 0/2 01-01 0 true {"from":"policy","base":2,"extras":null}
 <nil>`)
 		same(t, "found", fmt.Sprint(s.Next().Customers("A", 5)), "[org=acme account ann]")
-	})
-}
-
-func TestWhyExplainsBlocks(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l, _, _ := limitertest.Start(t, `version: 1
-buckets:
-  search: {limit: 1, window: 1s, block_for: 2m}
-  minute: {limit: 1, period: minute, block_for: 1h, report: true}
-  plain:  {limit: 1, window: 1m}`, "a", "b")
-		for _, bucket := range []string{"search", "minute", "plain"} {
-			for range 2 {
-				_, err := l.Decide(t.Context(), &policy.Request{Buckets: []string{bucket}, Caller: policy.Caller{Account: "1"}})
-				same(t, "error", err, nil)
-			}
-		}
-		want := map[string]string{"search": "120 2m0s", "minute": "3600 1h0m0s", "plain": "60 not blocked"}
-		describe := func(retryAfter float64, r customers.Refusal) string {
-			if r.BlockedUntil.IsZero() {
-				return fmt.Sprint(retryAfter, " not blocked")
-			}
-			return fmt.Sprint(retryAfter, " ", r.BlockedUntil.Sub(limitertest.Noon))
-		}
-		refusals := l.CustomerService().Refusals(t.Context(), l.CustomerService().Owner(&policy.Caller{Account: "1"}))
-		same(t, "refusals", len(refusals), 3)
-		for _, r := range refusals {
-			same(t, "the refusal by "+r.Bucket, describe(r.RetryAfter, r), want[r.Bucket])
-		}
-		standings, err := l.Standings(t.Context(), limiter.Subject{Value: "1"})
-		same(t, "error", err, nil)
-		same(t, "limits", len(standings), 3)
-		for _, s := range standings {
-			same(t, "the limit of "+s.Bucket, describe(s.RetryAfter, customers.Refusal{BlockedUntil: s.BlockedUntil}), want[s.Bucket])
-			same(t, "used of "+s.Bucket, s.Used, 1)
-		}
 	})
 }
 

@@ -3,6 +3,7 @@ package customers_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -201,4 +202,78 @@ func TestChargeBringsThePlanOnlyOfANewCustomer(t *testing.T) {
 			same(t, "a late settlement that begins a period", after("new", charge+asPro), "500 of 100")
 		})
 	}
+}
+
+func TestUsageListsNoCustomerWithoutAName(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		s.Set(limiter.Override{BillingDay: 15})
+		s.Ask("seats", "acme", `"caller":{"ip":"192.0.2.1"}`)
+		same(t, "a caller without an account", s.Usage(limiter.UsageQuery{}), "")
+
+		s.Ask("plain", "acme", "")
+		s.Edit(strings.Replace(limitertest.Plans, "plain: {", "plain: {report: true, ", 1))
+		same(t, "before its next request", s.Usage(limiter.UsageQuery{}), "")
+		s.Ask("plain", "acme", "")
+		same(t, "after it", s.Usage(limiter.UsageQuery{}), "[org:acme] 2/100 12-15 to 01-15")
+	})
+}
+
+func TestPeriodThatBeginsWithAChargeIsListedWithTheRememberedLimit(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		s.Edit(posts("limit: 100, period: month, report: true, flags: {PRO: 500}"))
+		s.Ask("posts", "acme", asPro)
+		time.Sleep(time.Second) // the name reaches all nodes
+		s.Clock.Advance(31 * 24 * time.Hour)
+		same(t, "February", s.Ask("posts", "acme", `"action":"charge","cost":300`), "300/500 until 03-01 00:00")
+		time.Sleep(time.Second)
+		s.Clock.Advance(28 * 24 * time.Hour)
+		same(t, "listed in March", s.Usage(limiter.UsageQuery{Previous: true}), "[org:acme] 300/500 02-01 to 03-01")
+	})
+}
+
+func TestPreviousPeriodHasItsCountWheneverReportWasAdded(t *testing.T) {
+	const quota = "limit: 100, period: month"
+	for name, january := range map[string]func(*limitertest.Nodes){
+		"after the last unit": func(s *limitertest.Nodes) {
+			s.Edit(posts(quota))
+			s.Ask("posts", "acme", `"cost":100`)
+			s.Edit(posts(quota + ", report: true"))
+			s.Ask("posts", "acme", "") // is refused
+		},
+		"before a pause": func(s *limitertest.Nodes) {
+			s.Edit(posts(quota + ", report: true"))
+			s.Ask("posts", "acme", "")
+			s.On("01-02")
+			s.Edit(posts(quota))
+			s.Ask("posts", "acme", `"action":"reset"`)
+			s.Ask("posts", "acme", `"cost":100`)
+			s.Edit(posts(quota + ", report: true"))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+				january(s)
+				s.On("01-03")
+				s.On("02-20")
+				same(t, "previous", s.Usage(limiter.UsageQuery{Previous: true}), "[org:acme] 100/100 01-01 to 02-01")
+			})
+		})
+	}
+}
+
+func TestNameOutlastsAPeriodThatAnEditHasLengthened(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		s.Edit(posts("limit: 100, period: month, report: true"))
+		s.On("01-20")
+		s.Ask("posts", "acme", "")
+		s.Edit(posts("limit: 100, period: month, report: true, starts: 15"))
+		s.On("01-21")
+		s.Ask("posts", "acme", "")
+		s.On("01-22")
+		s.On("03-10")
+		for _, c := range s.Clusters {
+			c.Records().Sweep()
+		}
+		same(t, "previous", s.Usage(limiter.UsageQuery{Previous: true}), "[org:acme] 2/100 01-01 to 02-15")
+	})
 }

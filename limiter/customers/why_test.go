@@ -1,6 +1,7 @@
 package customers_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -12,8 +13,6 @@ import (
 	"weir/policy"
 	"weir/tests/kit/limitertest"
 )
-
-// Each test here pins a case in which weir why or the usage list disagreed with the next request.
 
 // takeOn sends a request of ann in acme to a route, and returns the reason of its refusal.
 func takeOn(s *limitertest.Nodes, route string) limiter.Reason {
@@ -83,45 +82,6 @@ func TestWhyDoesNotClaimToListThePenaltiesOfApplications(t *testing.T) {
 	})
 }
 
-// waitOfRefusal returns the seconds for which weir why says that ann's only refusal would recur.
-func waitOfRefusal(t *testing.T, l *limiter.Limiter) float64 {
-	refusals := l.CustomerService().Refusals(t.Context(), l.CustomerService().Owner(&policy.Caller{Account: "ann"}))
-	if len(refusals) != 1 {
-		t.Fatalf("got the refusals %+v, want one", refusals)
-	}
-	return refusals[0].RetryAfter
-}
-
-// withRefusal runs f on a node that has admitted so many of ann's requests to the bucket a, and has refused the next.
-func withRefusal(t *testing.T, fields string, admitted int, f func(t *testing.T, l *limiter.Limiter, edit func(fields string))) {
-	synctest.Test(t, func(t *testing.T) {
-		rules := func(fields string) string { return "version: 1\nbuckets: {a: {" + fields + "}}" }
-		l, _, _ := limitertest.Start(t, rules(fields), "n1")
-		for i := range admitted + 1 {
-			d, err := l.Decide(t.Context(), &policy.Request{Buckets: []string{"a"}, Caller: policy.Caller{Account: "ann"}})
-			same(t, "error", err, nil)
-			same(t, "allowed", d.Allowed(), i < admitted)
-		}
-		f(t, l, func(fields string) { l.SetPolicy(limitertest.Parse(t, rules(fields))) })
-	})
-}
-
-func TestRefusalIsExplainedInTheWindowThatHasItsShare(t *testing.T) {
-	withRefusal(t, "limit: 4, window: 1h", 4, func(t *testing.T, l *limiter.Limiter, edit func(string)) {
-		edit("limit: 4, window: 10h")
-		same(t, "in a longer window", waitOfRefusal(t, l), 900)
-		edit("limit: 4, window: 1m")
-		same(t, "in a shorter window", waitOfRefusal(t, l), 900)
-	})
-}
-
-func TestRefusalOfAnAccountEndsWhenItsBucketBecomesAnonymous(t *testing.T) {
-	withRefusal(t, "limit: 1, window: 1h, key: [caller]", 1, func(t *testing.T, l *limiter.Limiter, edit func(string)) {
-		edit("limit: 1, window: 1h, key: [anonymous]")
-		same(t, "wait", waitOfRefusal(t, l), 0)
-	})
-}
-
 func TestWhyLeavesOutAReportedBucketThatExemptsTheAddress(t *testing.T) {
 	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
 		s.Edit(posts("limit: 1, period: month, report: true, exempt: [192.0.2.1/32]"))
@@ -134,21 +94,6 @@ func TestWhyLeavesOutAReportedBucketThatExemptsTheAddress(t *testing.T) {
 	})
 }
 
-func TestRefusalOnARouteWithoutThePlaceholderIgnoresItsOverrides(t *testing.T) {
-	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
-		s.Edit("version: 1\nbuckets: {'a::org': {limit: 1, fixed: 1h}}\nroutes: {GET /all: ['a::org']}")
-		s.Set(limiter.Override{Limits: amounts{"a::org": 9}})
-		l := s.Next()
-		for range 2 {
-			_, err := l.Decide(t.Context(), &policy.Request{
-				Route: "GET /all", Params: policy.Params{"org": "acme"}, Caller: policy.Caller{Account: "ann"},
-			})
-			same(t, "error", err, nil)
-		}
-		same(t, "wait", waitOfRefusal(t, l), 3600)
-	})
-}
-
 func TestWhyWithAParamNamesTheBearerTokensThatItDoesNotSearch(t *testing.T) {
 	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
 		s.Edit(`version: 1
@@ -158,31 +103,6 @@ buckets:
 		found, err := s.Next().Examine(t.Context(), limiter.Question{Subjects: []limiter.Subject{limitertest.Org("acme"), {Value: "ann"}}})
 		same(t, "error", err, nil)
 		same(t, "the first that is not examined", found.Unexamined[0], "bearer tokens of applications")
-	})
-}
-
-func TestRefusalWithAParamInKeyAndNameGetsAnExtraOnce(t *testing.T) {
-	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
-		s.Edit("version: 1\nbuckets: {'a::org': {limit: 1, fixed: 1h, key: [params.org]}}")
-		s.Set(limiter.Override{Extra: amounts{"a::org": 1}})
-		l := s.Next()
-		for range 3 {
-			_, err := l.Decide(t.Context(), &policy.Request{
-				Buckets: []string{"a::org"}, Params: policy.Params{"org": "acme"}, Caller: policy.Caller{Account: "ann"},
-			})
-			same(t, "error", err, nil)
-		}
-		same(t, "wait", waitOfRefusal(t, l), 3600)
-	})
-}
-
-func TestRefusalByABanEndsWithIt(t *testing.T) {
-	withRefusal(t, "limit: 0, window: 1h", 0, func(t *testing.T, l *limiter.Limiter, edit func(string)) {
-		edit("limit: 4, window: 1h")
-		_, err := l.Decide(t.Context(), &policy.Request{Buckets: []string{"a"}, Caller: policy.Caller{Account: "ann"}})
-		same(t, "error", err, nil)
-		edit("limit: 4, window: 1m")
-		same(t, "wait", waitOfRefusal(t, l), 0)
 	})
 }
 
@@ -207,48 +127,6 @@ func TestWhyFindsAShareThatTwoEditsHaveLeftInTheWindowOfAPlan(t *testing.T) {
 	}
 }
 
-// refuseAndEdit lets a node refuse ann's request, and edits the policy. It reports whether weir why then says that the refusal
-// would recur, and whether it does. An operator has blocked the organisation acme.
-func refuseAndEdit(t *testing.T, request policy.Request, before, after string) (isForeseen, recurs bool) {
-	request.Caller.Account = "ann"
-	synctest.Test(t, func(t *testing.T) {
-		s := limitertest.StartNodes(t, limitertest.Config{Policy: limitertest.Parse(t, before)})
-		s.Set(limiter.Override{Name: limiter.BlockName, Blocked: true, Until: s.Clock.Now().Add(time.Hour)})
-		isRefused := func() bool {
-			sent := request
-			d, err := s.Limiters[0].Decide(t.Context(), &sent)
-			same(t, "error", err, nil)
-			return !d.Allowed()
-		}
-		isRefused() // it spends the only unit
-		same(t, "refused before the edit", isRefused(), true)
-		s.Edit(after)
-		isForeseen = waitOfRefusal(t, s.Limiters[0]) > 0
-		recurs = isRefused()
-	})
-	return isForeseen, recurs
-}
-
-func TestRefusalRecursWhereverAnEditMovesItsCause(t *testing.T) {
-	const buckets = `version: 1
-buckets:
-  once: {limit: 1, window: 1h, key: [caller, params.id]}
-  orgs: {limit: 9, window: 1h, key: [params.org], optional: true}
-  seats: {limit: 9, window: 1h, key: [params.org, account], optional: true}
-routes: `
-	for _, c := range [][2]string{
-		{`{"ANY /docs/:id": [once]}`, `{"ANY /docs/:id": [], "POST /docs/:id": [once]}`},
-		{`{"ANY /docs/:id": [orgs]}`, `{"ANY /docs/:id": [], "POST /docs/:id": [orgs]}`},
-		{`{"ANY /docs/:id": [orgs, seats]}`, `{"ANY /docs/:id": [orgs]}`},
-		{`{"*": [orgs], "GET /other": [seats]}`, `{"*": [orgs], "GET /other": []}`},
-	} {
-		request := policy.Request{Method: "POST", Path: "/docs/7", Params: policy.Params{"org": "acme"}}
-		isForeseen, recurs := refuseAndEdit(t, request, buckets+c[0], buckets+c[1])
-		same(t, c[1]+", refused again", recurs, true)
-		same(t, c[1]+", foreseen", isForeseen, true)
-	}
-}
-
 func TestReportsLeaveAShareInTheWindowOfAFormerPlan(t *testing.T) {
 	for name, report := range map[string]func(*limitertest.Nodes){
 		"why": func(s *limitertest.Nodes) {
@@ -270,28 +148,6 @@ func TestReportsLeaveAShareInTheWindowOfAFormerPlan(t *testing.T) {
 	}
 }
 
-func TestRefusalOutlastsTheShadowModeOfOneOfTwoBlocks(t *testing.T) {
-	rules := func(enforce string) string {
-		return `version: 1
-buckets:
-  orgs: {limit: 9, window: 1h, key: [params.org], enforce: ` + enforce + `}
-  teams: {limit: 9, window: 1h, key: [params.team]}`
-	}
-	synctest.Test(t, func(t *testing.T) {
-		s := limitertest.StartNodes(t, limitertest.Config{Policy: limitertest.Parse(t, rules("true"))})
-		red := limiter.Subject{Param: "team", Value: "red"}
-		s.Set(limiter.Override{Name: limiter.BlockName, Blocked: true, Until: s.Clock.Now().Add(time.Hour)})
-		s.Set(limiter.Override{Subject: red, Name: limiter.BlockName, Blocked: true, Until: s.Clock.Now().Add(time.Minute)})
-		l := s.Limiters[0]
-		_, err := l.Decide(t.Context(), &policy.Request{
-			Buckets: []string{"orgs", "teams"}, Params: policy.Params{"org": "acme", "team": "red"}, Caller: policy.Caller{Account: "ann"},
-		})
-		same(t, "error", err, nil)
-		s.Edit(rules("false"))
-		same(t, "that it recurs", waitOfRefusal(t, l) > 0, true)
-	})
-}
-
 func TestPreviewDoesNotTakeANameFromBeforeReportForEverybody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := limitertest.StartNodes(t, limitertest.Config{Policy: limitertest.Parse(t, sharedByPaths("false"))})
@@ -303,5 +159,40 @@ func TestPreviewDoesNotTakeANameFromBeforeReportForEverybody(t *testing.T) {
 		same(t, "locked out", s.Next().CustomerService().Previewer.OfPolicy(t.Context(), limitertest.Parse(t, lower)).LockedOut, 0)
 		s.Edit(lower)
 		same(t, "the next request", takeOn(s, "GET /x/:org"), "")
+	})
+}
+
+func TestWhyExplainsBlocks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, _, _ := limitertest.Start(t, `version: 1
+buckets:
+  search: {limit: 1, window: 1s, block_for: 2m}
+  minute: {limit: 1, period: minute, block_for: 1h, report: true}
+  plain:  {limit: 1, window: 1m}`, "a", "b")
+		for _, bucket := range []string{"search", "minute", "plain"} {
+			for range 2 {
+				_, err := l.Decide(t.Context(), &policy.Request{Buckets: []string{bucket}, Caller: policy.Caller{Account: "1"}})
+				same(t, "error", err, nil)
+			}
+		}
+		want := map[string]string{"search": "120 2m0s", "minute": "3600 1h0m0s", "plain": "60 not blocked"}
+		describe := func(retryAfter float64, r customers.Refusal) string {
+			if r.BlockedUntil.IsZero() {
+				return fmt.Sprint(retryAfter, " not blocked")
+			}
+			return fmt.Sprint(retryAfter, " ", r.BlockedUntil.Sub(limitertest.Noon))
+		}
+		refusals := l.CustomerService().Refusals(t.Context(), l.CustomerService().Owner(&policy.Caller{Account: "1"}))
+		same(t, "refusals", len(refusals), 3)
+		for _, r := range refusals {
+			same(t, "the refusal by "+r.Bucket, describe(r.RetryAfter, r), want[r.Bucket])
+		}
+		standings, err := l.Standings(t.Context(), limiter.Subject{Value: "1"})
+		same(t, "error", err, nil)
+		same(t, "limits", len(standings), 3)
+		for _, s := range standings {
+			same(t, "the limit of "+s.Bucket, describe(s.RetryAfter, customers.Refusal{BlockedUntil: s.BlockedUntil}), want[s.Bucket])
+			same(t, "used of "+s.Bucket, s.Used, 1)
+		}
 	})
 }

@@ -2,6 +2,8 @@ package engine_test
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -150,5 +152,24 @@ func TestTakeThatRacesWithARemovalStaysListed(t *testing.T) {
 		list, _ := c.Next().Usage(t.Context(), limiter.UsageQuery{})
 		same(t, "the purge has come between the takes", 0 < removed && removed < 60, true)
 		same(t, "customers", list.Len(), 60)
+	})
+}
+
+// Each write of a record first removes those that have expired, so it would wait for all names of a month.
+func TestNamesOfAMonthExpireOverAnHour(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		for i := range 1000 {
+			s.Take(1, "monthly", fmt.Sprint(i), "")
+		}
+		s.Clusters[0].FlushNotes(t.Context())
+		bySecond := make(map[int64]int)
+		for r := range s.Clusters[0].Records().All(records.Names) {
+			bySecond[r.Expires.Unix()]++
+		}
+		seconds := slices.Sorted(maps.Keys(bySecond))
+		clock := func(second int64) string { return time.Unix(second, 0).UTC().Format(time.DateTime) }
+		same(t, "the first", clock(seconds[0]), "2026-03-04 02:00:01")
+		same(t, "the last", clock(seconds[len(seconds)-1]), "2026-03-04 02:59:57")
+		same(t, "the most in one second", slices.Max(slices.Collect(maps.Values(bySecond))), 4)
 	})
 }

@@ -1,0 +1,69 @@
+package limiter_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"weir/limiter"
+	"weir/policy"
+	"weir/tests/kit/limitertest"
+)
+
+func TestBlockedParamSpendsNothing(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		s.Set(limiter.Override{Name: limiter.BlockName, Blocked: true, Until: s.Clock.Now().Add(time.Minute)})
+		request := &policy.Request{Route: "GET /", Params: policy.Params{"org": "acme"}, Caller: policy.Caller{Account: "ann"}}
+		d, _ := s.Next().Decide(t.Context(), request)
+		same(t, "refusal", fmt.Sprint(d.Reason, d.Headers[0]), "blocked{Retry-After 60}")
+		s.Clock.Advance(time.Minute)
+		d, _ = s.Next().Decide(t.Context(), request)
+		same(t, "left afterwards", fmt.Sprint(d.Results[0].Remaining, d.Results[1].Remaining), "1 99")
+	})
+}
+
+func TestBlockedParamIsStillChargedAndRefunded(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		s.Ask("plain", "acme", `"cost":50`)
+		s.Set(limiter.Override{Name: limiter.BlockName, Blocked: true, Until: s.Clock.Now().Add(time.Hour)})
+		same(t, "refund", s.Ask("plain", "acme", `"action":"refund","cost":20`), "30/100 until 02-01 00:00")
+		same(t, "charge", s.Ask("plain", "acme", `"action":"charge","cost":5`), "35/100 until 02-01 00:00")
+		same(t, "take", s.Ask("plain", "acme", ""), "blocked")
+	})
+}
+
+func TestBlockBeatsALaterLimitOfAnotherSubject(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		s.Set(limiter.Override{Name: limiter.BlockName, Blocked: true, Until: s.Clock.Now().Add(time.Hour)})
+		s.Clock.Advance(time.Minute)
+		s.Set(limiter.Override{Subject: limiter.Subject{Value: "ann"}, Limits: amounts{"seats": 7}})
+		same(t, "peek", s.Ask("seats", "acme", `"action":"peek","caller":{"account":"ann"}`), "blocked 0/0 until 02-01 00:00")
+	})
+}
+
+func TestBlockedParamIsRefusedInAnExemptNetwork(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		s.Edit(posts("limit: 10, window: 1d") + "\nclient_ip: {exempt: [10.0.0.0/8]}")
+		s.Set(limiter.Override{Name: limiter.BlockName, Blocked: true, Until: s.Clock.Now().Add(time.Hour)})
+		const inside = `"caller":{"ip":"10.0.0.1"}`
+		same(t, "acme", s.Ask("posts", "acme", inside), "blocked")
+		same(t, "another", s.Ask("posts", "globex", inside), "")
+		same(t, "without the param", s.Ask("posts", "", inside), "")
+	})
+}
+
+func TestBlockedPeekShowsNoWaitInABucketThatAdmitsIt(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		s.Edit(`
+version: 1
+buckets:
+  line:  {limit: 1, window: 1s, wait: 1m, key: [account]}
+  posts: {limit: 100, period: day, key: [params.org], exempt: [10.0.0.0/8]}`)
+		const request = `"buckets":["line","posts"],"caller":{"account":"ann","ip":"10.0.0.1"},"can_wait":true`
+		list(s, request)
+		s.Set(limiter.Override{Name: limiter.BlockName, Blocked: true, Until: s.Clock.Now().Add(time.Hour)})
+		_, decisions := list(s, request+`,"action":"peek"`)
+		d := decisions[0]
+		same(t, "peek", fmt.Sprint(d.Reason, " ", d.Delay, d.Results[0].Allowed, d.Results[0].RetryAfter), "blocked 0s true 0s")
+	})
+}
