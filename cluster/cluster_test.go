@@ -147,10 +147,11 @@ func TestStatusOfAllMembersThatAnswer(t *testing.T) {
 			got[name] = m
 		}
 		none := []faults.Fault{}
+		refused := []faults.Fault{{Kind: faults.Policy, Text: "refused its policy", Since: began}}
 		want := map[string]MemberStatus{
-			"n1": {LiveCounts: 1, Faults: none},
-			"n2": {LiveCounts: 3, Faults: []faults.Fault{{Kind: faults.Policy, Text: "refused its policy", Since: began}}},
-			"n5": {Faults: none},
+			"n1": {LiveCounts: 1, Faults: none, FilesIntact: new(true)},
+			"n2": {LiveCounts: 3, Faults: refused, FilesIntact: new(true)},
+			"n5": {Faults: none, FilesIntact: new(true)},
 		}
 		if !reflect.DeepEqual(got, want) {
 			t.Errorf("got %v, want %v", got, want)
