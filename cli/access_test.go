@@ -143,3 +143,15 @@ func TestCommandsUseTokensAndAuthorities(t *testing.T) {
 		}
 	}
 }
+
+func TestCommandsRefuseAnswersOfOtherPrograms(t *testing.T) {
+	t.Parallel()
+	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "{}") }))
+	defer web.Close()
+	for _, args := range [][]string{
+		{"status"}, {"why", "--account", "1"}, {"top"}, {"block", "--account", "1", "--for", "1h"}, {"unblock", "--account", "1"}, {"reload"}, {"forget", "weir-2"},
+		{"dismiss"}, {"purge", "--up-to", "1"}, {"usage"}, {"override", "list"}, {"override", "remove", "--account", "1"},
+	} {
+		expect(t, exitUsage, "", "weir: "+web.URL+": this is not the admin listener of a node\n", append(args, "--admin", web.URL)...)
+	}
+}

@@ -142,3 +142,21 @@ routes: {"GET /items/:id": ["item::id", "many?whole", "rest?late", "by:email"]}
 		expect(t, status, peeked+"\n", "", append([]string{"decide", "--json", "--action=peek", "--http", tt.on.Nodes[0].Self().HTTP}, tt.args...)...)
 	}
 }
+
+func TestFlagsOfACallerAreChecked(t *testing.T) {
+	t.Parallel()
+	const name = "weir: name the caller with one of --account ID, --ip ADDRESS and --caller HASH\n"
+	for _, tt := range []struct {
+		says string
+		args []string
+	}{
+		{name, []string{"block", "--for", "1h"}},
+		{name, []string{"unblock"}},
+		{name, []string{"unblock", "--account", "1", "--ip", "192.0.2.1"}},
+		{"weir: --for: say for how long, such as 1h\n", []string{"block", "--account", "1"}},
+		{"weir: --credential and --application need --account\n", []string{"unblock", "--ip", "192.0.2.1", "--credential", "bot"}},
+		{"weir: --application needs --credential bearer\n", []string{"unblock", "--account", "1", "--credential", "bot", "--application", "7"}},
+	} {
+		expect(t, exitUsage, "", tt.says, tt.args...)
+	}
+}

@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"fmt"
+	"io"
 	"log/slog"
 	"strings"
 	"testing"
@@ -26,4 +28,14 @@ func TestLogsEscapeControlCharacters(t *testing.T) {
 			t.Errorf("--log-format %s: %q", format, got)
 		}
 	}
+}
+
+func TestListsMayHaveSpacesAroundCommas(t *testing.T) {
+	t.Setenv("WEIR_ADMIN_HOST", "a.example , b.example")
+	command, _, err := parseFlags([]string{"serve", "--join", "one:7946, two:7946"}, io.Discard)
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := command.(*serveFlags)
+	same(t, "lists", fmt.Sprintf("%q %q", f.Join, f.AdminHost), `["one:7946" "two:7946"] ["a.example" "b.example"]`)
 }

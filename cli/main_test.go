@@ -12,6 +12,7 @@ import (
 	"weir/node"
 	"weir/node/daemon"
 	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 )
 
 // TestMain runs the tests, or weir itself: tests that need a separate process start this binary.
@@ -84,4 +85,16 @@ func expect(t *testing.T, status int, stdout, stderr string, args ...string) {
 	same(t, what+": exit status", fmt.Sprint(gotStatus), fmt.Sprint(status))
 	same(t, what+": output", gotOut, stdout)
 	same(t, what+": errors", gotErr, stderr)
+}
+
+func startOne(t *testing.T, rules string) withCustomers {
+	return withCustomers{T: t, Cluster: nodetest.Start(t, 1, nodetest.ParsePolicy(t, rules), testclock.New())}
+}
+
+// start starts a node, and returns a function that adds its admin address to the arguments of a
+// command.
+func start(t *testing.T, change ...func(*daemon.Config)) (*nodetest.Cluster, func(...string) []string) {
+	t.Helper()
+	c := nodetest.Start(t, 1, nodetest.DefaultPolicy(t), testclock.New(), change...)
+	return c, func(args ...string) []string { return append(args, "--admin", c.Nodes[0].Self().Admin) }
 }

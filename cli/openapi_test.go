@@ -32,3 +32,17 @@ func TestBasePathAndIgnoreSettleACheck(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckFailsIfARouteMatchesNoOperation(t *testing.T) {
+	t.Parallel()
+	rules := writeTemp(t, "version: 1\nroutes: {GET /a: []}")
+	for document, want := range map[string]int{
+		"\ufeffopenapi: 3.0.3\r\npaths: {/a: {get: {}}}\r\n": exitOK,
+		"openapi: 3.0.3\npaths: {/b: {get: {}}}":             exitFailed,
+		"version: 1":                                         exitUsage,
+	} {
+		if status, _, stderr := command("policy", "check", "--openapi", writeTemp(t, document), rules); status != want {
+			t.Errorf("%q: status %d, want %d: %s", document, status, want, stderr)
+		}
+	}
+}

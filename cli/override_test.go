@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"log/slog"
+	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -236,4 +237,40 @@ func TestOverrideOfAModelSaysHowManyItLocksOut(t *testing.T) {
 	same(t, "remove", linesWith(c.run("override remove --param model=large --name launch"), "locks out"), want)
 	c.run("override set --param model=large --limit tokens=9")
 	same(t, "set", linesWith(c.run("override set --param model=large --limit tokens=1"), "locks out"), want)
+}
+
+func TestChangeThatAMemberHasMissedExitsWith1(t *testing.T) {
+	t.Parallel()
+	for args, answer := range map[string]string{"purge": `"counters":0`, "dismiss": `"partitions":0`, "forget two": `"member":"two"`} {
+		for unreached := range 2 {
+			node := fakeNode(t, func(string) (int, string) {
+				return http.StatusOK, fmt.Sprintf(`{%s,"unreached":%d}`, answer, unreached)
+			})
+			status, _, _ := command(append(strings.Fields(args), "--admin", node)...)
+			same(t, "the status of "+args, fmt.Sprint(status), fmt.Sprint(unreached))
+		}
+	}
+}
+
+func TestListOfOverridesPrintsTheWarningsOfTheNode(t *testing.T) {
+	t.Parallel()
+	node := fakeNode(t, func(string) (int, string) { return http.StatusOK, `{"overrides":[],"warnings":["n2 did not answer"]}` })
+	for _, format := range []string{"--csv", "--json", "--spreadsheet=false"} {
+		status, _, stderr := command("override", "list", format, "--admin", node)
+		same(t, format, fmt.Sprint(status, " ", stderr), "0 weir: warning: n2 did not answer\n")
+	}
+}
+
+func TestOverrideSaysThatItCannotSeeTheRunningPeriods(t *testing.T) {
+	t.Parallel()
+	const day, topUp = "override set --param org=acme --billing-day 15", "override set --param org=globex --extra seats=5 --until period-end"
+	c := startOne(t, fmt.Sprintf(seatRules, ""))
+	same(t, "a billing day", linesWith(c.run(day), "In seats"), "In seats, billing day 15 applies when a running period ends. "+
+		"weir cannot see the running periods; one that begins now ends at 2026-01-15 00:00 UTC\n")
+	same(t, "a top-up", linesWith(c.run(topUp), "warning"), "warning: weir cannot see the running periods in seats, "+
+		"so period-end means 2026-02-01 00:00 UTC; one that began under another billing day or zone ends at another time\n")
+	c = startOne(t, fmt.Sprintf(seatRules, ", report: true"))
+	same(t, "a billing day with report", linesWith(c.run(day), "In seats"),
+		"In seats, billing day 15 applies at once; the period ends at 2026-01-15 00:00 UTC\n")
+	same(t, "a top-up with report", linesWith(c.run(topUp), "warning"), "")
 }

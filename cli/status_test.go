@@ -117,3 +117,13 @@ func TestStatusNamesAClusterWithoutALabel(t *testing.T) {
 		t.Errorf("got %s", stdout)
 	}
 }
+
+func TestDroppedTakesAreNoFault(t *testing.T) {
+	t.Parallel()
+	node := fakeNode(t, func(string) (int, string) {
+		return 200, `{"members":[{"name":"a"}],"refusals":{"dropped_takes":{"b":1200,"a":20}}}`
+	})
+	status, stdout, _ := command("status", "--admin", node)
+	same(t, "status", fmt.Sprint(status, " ", linesWith(stdout, "dropped")), "0 Takes dropped in the last ten minutes: 20 on a and 1,200 on b. "+
+		"Clients stopped waiting during a pause or overload, so these requests may be uncounted\n")
+}

@@ -103,21 +103,3 @@ func TestOnlyAnUnknownOutcomeMayHaveBeenApplied(t *testing.T) {
 		}
 	}
 }
-
-func TestBlockSaysThatItCoversOnlySomeCredentials(t *testing.T) {
-	t.Parallel()
-	var changes atomic.Int64
-	address := failingNode(t, func(w http.ResponseWriter, _ *http.Request) {
-		if changes.Add(1) == 1 {
-			fmt.Fprint(w, `{"caller_hash":"1","ends_at":"2030-01-01T00:00:00Z"}`)
-			return
-		}
-		w.WriteHeader(http.StatusServiceUnavailable)
-		fmt.Fprint(w, `{"detail":"full"}`)
-	})
-	for _, change := range []string{"block --for 1h", "unblock"} {
-		changes.Store(0)
-		expect(t, exitUsage, "", "weir: http://"+address+": HTTP 503: full; it is done for 1 of 4 credentials, and repeating the command is harmless\n",
-			append(strings.Fields(change), "--account", "1", "--admin", address)...)
-	}
-}

@@ -3,12 +3,15 @@ package cli
 import (
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"strings"
 	"testing"
 	"time"
 
+	"weir/cli/internal/ask"
 	"weir/tests/kit/nodetest"
 	"weir/tests/kit/testclock"
 )
@@ -158,4 +161,43 @@ routes:
 		same(t, args+" with rows", c.firstLine("usage --csv "+args), want)
 		same(t, args+" without", c.run("usage --csv --previous "+args), want+"\n")
 	}
+}
+
+func TestEmptyAccountListsAllCustomersWithAWarning(t *testing.T) {
+	t.Parallel()
+	c := startReporting(t)
+	c.spend("acme", 2, "")
+	c.run("override set --param org=acme --flag PRO")
+	const warning = "weir: warning: --account is empty, so the list has all customers; leave the flag out if you mean that\n"
+	for _, args := range []string{"usage --csv", "override list", "override list --csv"} {
+		all := c.run(args)
+		same(t, args+" without the flag", linesWith(all, "warning"), "")
+		same(t, args, c.run(args, "--account", ""), all+warning)
+		same(t, args+" with a param", c.run(args, "--account", "", "--param", "org=acme"), all)
+	}
+}
+
+func TestUsageOfOneCustomerObeysItsTimeout(t *testing.T) {
+	hung, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer hung.Close()
+	admin := "http://" + hung.Addr().String()
+	expect(t, exitUsage, "", "weir: "+admin+": no answer within 20ms\n", "usage", "--param", "org=a", "--timeout", "20ms", "--admin", admin)
+}
+
+func TestOnlyUsageHasALongerDefaultTimeout(t *testing.T) {
+	t.Setenv("WEIR_TIMEOUT", "2s")
+	parse := func(args ...string) any {
+		command, _, err := parseFlags(args, io.Discard)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return command
+	}
+	same(t, "with the variable", parse("usage", "--param", "org=a").(*ask.Usage).Timeout.String(), "2s")
+	os.Unsetenv("WEIR_TIMEOUT")
+	same(t, "usage", parse("usage", "--param", "org=a").(*ask.Usage).Timeout.String(), "1m0s")
+	same(t, "status", parse("status").(*ask.Status).Timeout.String(), "5s")
 }

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -60,21 +59,6 @@ func TestWhyFindsABlockThatHasRefusedNothingYet(t *testing.T) {
 		"which blocks it for exceeding the limit, free again in 15m\n"+liftAddress, login, false)
 	c.Clock.Advance(15 * time.Minute)
 	c.expectVerdict(whyAddress, free, login, true)
-}
-
-func TestUnblockNamesTheCommandThatEndsABlockOfABucket(t *testing.T) {
-	t.Parallel()
-	c := startThree(t, bruteForce)
-	c.DecideMany(3, wrongPassword)
-	const unblock, exception = "unblock --ip 203.0.113.7", "This does not cover requests from there with an account"
-	c.expectVerdict(unblock, "0 Address 203.0.113.7 was not blocked by an operator\n"+liftAddress+"\n"+exception, login, false)
-	c.run("block --ip 203.0.113.7 --for 1h")
-	c.expectVerdict(unblock, "0 Address 203.0.113.7 is no longer blocked by an operator\n"+liftAddress+"\n"+exception, login, false)
-
-	reset := regexp.MustCompile(`weir (decide .*)`).FindStringSubmatch(c.run(unblock))[1]
-	status, _, stderr := command(strings.Fields(reset)...)
-	same(t, reset, fmt.Sprint(status, stderr), "0")
-	c.expectVerdict(unblock, "0 Address 203.0.113.7 was not blocked\n"+exception, login, true)
 }
 
 func TestWhyNamesTheResetForEachKey(t *testing.T) {
@@ -172,22 +156,46 @@ allowances:
 		"by bucket everyone, free again in 1h"+unexamined, request, false)
 }
 
-func TestBlocksThatBucketsStartAreCounted(t *testing.T) {
+func TestWhyExplainsRefusals(t *testing.T) {
 	t.Parallel()
-	c := startThree(t, bruteForce)
-	for i := range 30 { // each node holds some
-		c.DecideMany(5, strings.Replace(wrongPassword, ".7", "."+strconv.Itoa(i), 1))
+	c, admin := start(t)
+	why := admin("why", "--account", "1001")
+	const unexamined = "Not examined, apart from recent refusals: bearer tokens of applications, oauth_dev:clients:update::client_id, oauth_dev:clients:rotate_secret::client_id, " +
+		"oauth_dev:clients:delete::client_id, oauth_dev:teams:delete::team_id and "
+	expect(t, exitOK, "Account 1001 is not limited now, and was not refused in the last ten minutes\n"+unexamined+"134 more\n", "", why...)
+	c.DecideMany(62, guildEmojis)
+	expect(t, exitFailed, `Account 1001 is limited now: refused by bucket guild:emojis:list::guild_id, free again in 1s
+`+unexamined+`133 more
+
+BUCKET                   USED  LIMIT  ALL BACK BY              LIMIT FROM
+global (credential=bot)    6%     50  2026-01-01 00:00:01 UTC  policy (assumed)
+`+assumedFigures+`
+
+LAST      TIMES  CREDENTIAL  ADDRESS      BUCKET                       ROUTE
+00:00:00      2  bot         203.0.113.7  guild:emojis:list::guild_id  GET /guilds/:guild_id/emojis
+`, "", why...)
+	c.Clock.Advance(time.Minute)
+	expect(t, exitOK, `Account 1001 is not limited now. It was last refused at 00:00:00 UTC by bucket guild:emojis:list::guild_id
+`+unexamined+`134 more
+
+LAST      TIMES  CREDENTIAL  ADDRESS      BUCKET                       ROUTE
+00:00:00      2  bot         203.0.113.7  guild:emojis:list::guild_id  GET /guilds/:guild_id/emojis
+`, "", why...)
+
+	block := admin("block", "--account", "1001", "--credential", "bot", "--for", "1h", "--reason", "ticket 4711", "--by", "anna")
+	if status, _, says := command(block...); status != exitOK {
+		t.Fatal(says)
 	}
-	c.Clock.Advance(15 * time.Minute)
-	c.DecideMany(2, wrongPassword)
-	var byBucket, others uint64
-	for _, n := range c.Nodes {
-		started := n.Cluster().Room().PenaltiesStarted("bad_logins")
-		byBucket += started
-		others += n.Cluster().Room().PenaltiesStarted("")
-		line := fmt.Sprintf("weir_blocks_started_total{bucket=\"bad_logins\"} %d\n", started)
-		_, metrics := nodetest.Get(t, "http://"+n.Self().Admin+"/metrics")
-		same(t, "the metric", find(`weir_blocks_started_total{bucket="b.*\n`, metrics), line)
-	}
-	same(t, "blocks", fmt.Sprint(byBucket, others), "31 0")
+	c.Decide(guildEmojis)
+	expect(t, exitFailed, `Account 1001 (bot) is blocked by anna (unverified) until 01:01:00 UTC, reason "ticket 4711"
+A block does not cover limits inside handlers
+`+unexamined+`134 more
+
+BLOCKED  UNTIL         BY                 REASON
+bot      01:01:00 UTC  anna (unverified)  ticket 4711
+
+LAST      TIMES  CREDENTIAL  ADDRESS      BUCKET                       ROUTE
+00:01:00      1  bot         203.0.113.7  (blocked)                    GET /guilds/:guild_id/emojis
+00:00:00      2  bot         203.0.113.7  guild:emojis:list::guild_id  GET /guilds/:guild_id/emojis
+`, "", why...)
 }

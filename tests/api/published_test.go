@@ -161,3 +161,11 @@ func TestLimitsOfDockerHub(t *testing.T) {
 	p.expect(121, "GET"+manifest, team,
 		`120 allowed; 429 Content-Type=text/plain; charset=utf-8 Retry-After=2678400 "You have reached your pull rate limit."`)
 }
+
+func TestRefusedRequestsSpendNoQuotaInTheExampleOfGitHub(t *testing.T) {
+	t.Parallel()
+	c := nodetest.Start(t, 1, nodetest.ParsePolicy(t, nodetest.ReadFile(t, "../../examples/github.yaml")), testclock.New())
+	decisions := c.DecideMany(200, `{"method":"POST","path":"/repos/a/b/issues","caller":{"account":"1"}}`)
+	same(t, "the 81st is allowed", decisions[80].Allowed, false)
+	same(t, "used", decisions[199].Headers["x-ratelimit-used"], "80")
+}

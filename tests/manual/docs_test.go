@@ -253,3 +253,11 @@ func anchors(t *testing.T, file string) (anchors []string) {
 	}
 	return anchors
 }
+
+func TestExamplesOfTheBuiltInPolicyWork(t *testing.T) {
+	t.Parallel()
+	_, blocks := nodetest.ReadPage(t, docs+"built-in.md")
+	if n := runExamples(t, one(t), blocks); n == 0 {
+		t.Error("no example was found")
+	}
+}

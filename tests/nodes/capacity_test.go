@@ -2,11 +2,17 @@ package nodes
 
 import (
 	"fmt"
+	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"weir/internal/faults"
+	"weir/internal/records"
+	"weir/internal/records/bounds"
+	"weir/internal/records/names"
+	"weir/limiter/engine"
 	"weir/node/daemon"
 	"weir/tests/kit/effort"
 	"weir/tests/kit/nodetest"
@@ -87,4 +93,99 @@ func TestFullNodeThatMissesNoMemberAdvisesAPurge(t *testing.T) {
 	nodetest.Eventually(t, "the node drops counts", func() bool { return strings.Contains(board.Text(faults.Full), "so it drops") })
 	_, advice, _ := strings.Cut(board.Text(faults.Full), " so far. ")
 	same(t, "advice", advice, "After a flood of invented keys, run weir purge; otherwise add memory, or a node unless there is a primary")
+}
+
+func TestStatusWarnsBeforeNamesAreFull(t *testing.T) {
+	effort.Long(t)
+	t.Parallel()
+	rules := nodetest.ParsePolicy(t, "version: 1\nbuckets: {monthly: {limit: 9, period: month, key: [params.org], report: true}}")
+	n := nodetest.Start(t, 1, rules, testclock.New(), func(c *daemon.Config) { c.MaxBuckets = 100 }).Nodes[0]
+	for i := range uint64(90) { // as requests would, but their counts would fill the node first
+		name := (&names.Fields{Fingerprint: i, Ends: 1}).Encode()
+		n.Cluster().RecordSync().Note(records.Record{Table: records.Names, Key: name.RecordKey(), Value: string(name)})
+	}
+	want := "near_bound: " + n.Self().Name + " has 90 of at most 100 reported customers. Beyond that, weir usage misses new customers " +
+		"without an override. After a flood of invented keys, run weir purge"
+	nodetest.Eventually(t, "the fault", func() bool { return strings.Contains(faultsAt(t, n.Self().Admin), want) })
+	_, metrics := nodetest.Get(t, "http://"+n.Self().Admin+"/metrics")
+	same(t, "the metric", strings.Contains(metrics, "\n"+`weir_bound_used_ratio{bound="customers"} 0.9`+"\n"), true)
+}
+
+func TestLargeTenantIsANoteAndNoFault(t *testing.T) {
+	effort.Long(t)
+	t.Parallel()
+	rules := nodetest.ParsePolicy(t, "version: 1\nbuckets: {user: {limit: 9, fixed: 1d, key: [params.org, caller]}}")
+	n := nodetest.Start(t, 1, rules, testclock.New()).Nodes[0]
+	client := nodetest.NewClient(t, n.Self().HTTP)
+	for first := 0; first < 50_100; first += 100 { // each key has two counts
+		var requests []string
+		for i := range 100 {
+			requests = append(requests, fmt.Sprintf(`{"buckets":["user"],"params":{"org":"acme"},"caller":{"account":"%d"}}`, first+i))
+		}
+		client.Decide("[" + strings.Join(requests, ",") + "]")
+	}
+	same(t, "notes", fmt.Sprint(overviewOf(t, n).Notes), "[{large_partition "+n.Self().Name+" holds 100,200 counts in one partition, "+
+		"so the failure of a node can stall other requests. To spread them, reorder the key, as in [caller, params.org], "+
+		"or divide the group. That costs a round trip, and starts the counts from 0; the old ones stay until they expire. "+
+		"See docs/routes.md#large-tenants}]")
+	same(t, "faults", faultsAt(t, n.Self().Admin), "")
+	status, _ := nodetest.Get(t, "http://"+n.Self().HTTP+"/readyz")
+	same(t, "readyz", status, 200)
+}
+
+// faultWith returns the fault of a cluster whose customers each have an override and a monthly quota, in the first
+// hours of a month: a customer then has three names. Its key, plan and zone have the 50 bytes that the manual allows.
+func faultWith(customers, mib int) string {
+	const recordOverhead = 48
+	name := (&names.Fields{Key: names.Key("").With("org", strings.Repeat("x", 50-len("org")))}).Encode()
+	nameBytes := len(name.RecordKey()) + len(name) + recordOverhead
+	return bounds.Fault([]bounds.Use{
+		{Bound: bounds.Overrides, Held: customers, Most: records.MaxRecords},
+		{Bound: bounds.Customers, Held: customers, Most: engine.MaxNames},
+		{Bound: bounds.Names, Held: 3 * customers, Most: 3 * records.MaxRecords},
+		{Bound: bounds.NameBytes, Held: 3 * customers * nameBytes, Most: engine.NameShare(int64(mib) << 20)},
+	})
+}
+
+func TestAdvertisedNumberOfCustomersCausesNoFault(t *testing.T) {
+	for _, c := range []struct{ file, pattern string }{
+		{"scaling.md", `Plan for at most (\S+) customers`},
+		{"kubernetes.md", `size: {customers: (\d+)`},
+		{"deploy/helm/values.yaml", `customers: .* at most (\S+)`},
+		{"deploy/helm/values.schema.json", `"customers": .* at most (\S+)\.`},
+		{"deploy/helm/templates/NOTES.txt", `size.customers\) (\d+)`},
+		{"deploy/helm/templates/NOTES.txt", `at most (\S+) customers`},
+	} {
+		match := regexp.MustCompile(c.pattern).FindStringSubmatch(nodetest.ReadFile(t, docs+c.file))
+		if match == nil {
+			t.Errorf("%s has no match for %s", c.file, c.pattern)
+			continue
+		}
+		customers, err := strconv.Atoi(strings.ReplaceAll(match[1], ",", ""))
+		if err != nil {
+			t.Errorf("%s: %v", c.file, err)
+		}
+		if fault := faultWith(customers, 1024); fault != "" {
+			t.Errorf("%s advertises %d customers, but then a node %s", c.file, customers, fault)
+		}
+	}
+}
+
+func TestCustomersOfEachSizeOfMemoryCauseNoFault(t *testing.T) {
+	customers := regexp.MustCompile(`\| reported customers \| (\S+) \| (\S+) \| (\S+) \|`)
+	row := customers.FindStringSubmatch(nodetest.ReadFile(t, docs+"scaling.md"))
+	if row == nil {
+		t.Fatal("scaling.md has no row of reported customers")
+	}
+	for i, mib := range []int{256, 512, 1024} {
+		customers, err := strconv.Atoi(strings.ReplaceAll(row[1+i], ",", ""))
+		same(t, "the error", err, nil)
+		same(t, "the fault of "+row[1+i], faultWith(customers, mib), "")
+	}
+}
+
+func TestShareOfNamesIsThatOfTheManual(t *testing.T) {
+	for mib, want := range map[int64]int{0: 512, 128: 32, 256: 76, 512: 230, 1024: 512, 2144: 512} {
+		same(t, "MiB of names", engine.NameShare(mib<<20)>>20, want)
+	}
 }

@@ -3,6 +3,7 @@ package nodes
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -13,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	weir "weir/clients/go"
 	"weir/node"
 	"weir/node/daemon"
 	"weir/tests/kit/effort"
@@ -200,5 +202,31 @@ func TestRefusesStrangers(t *testing.T) {
 		"gossip under another secret, or none, is refused; nodes of one cluster have the same secret",
 	} {
 		nodetest.Eventually(t, "a warning: "+message, func() bool { return strings.Contains(log.String(), fmt.Sprintf("msg=%q", message)) })
+	}
+}
+
+func TestGoClientVerifiesProtectedNode(t *testing.T) {
+	effort.Long(t)
+	t.Parallel()
+	loopback, credentials := nodetest.NewLoopback(t), nodetest.NewCredentials(t)
+	nodetest.Run(t, nil, loopback.Flags(1, credentials.Flags(true)...)...).AwaitReady()
+	for _, c := range []struct{ scheme, token, remedy string }{
+		{"https", nodetest.DecideToken, ""},
+		{"https", "", "set Config.Token"},
+		{"https", nodetest.MetricsToken, "set Config.Token"},
+		{"http", nodetest.DecideToken, "must begin with https://"},
+	} {
+		config := weir.Config{Nodes: []string{c.scheme + "://" + loopback.At(1, 8080)}, Token: c.token, WhenAway: weir.Open, Timeout: time.Minute}
+		config.TLS = credentials.Client(credentials.CA).Transport.(*http.Transport).TLSClientConfig
+		config.TLS.ServerName = "weir.test"
+		client, err := weir.New(config)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer client.Close()
+		err = client.Verify(t.Context())
+		if (err == nil) != (c.remedy == "") || err != nil && !(errors.Is(err, weir.ErrSetup) && strings.Contains(err.Error(), c.remedy)) {
+			t.Errorf("%v: %v", c, err)
+		}
 	}
 }

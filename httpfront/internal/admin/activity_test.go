@@ -148,3 +148,11 @@ func TestActivityWithErrorsOfMembers(t *testing.T) {
 		same(t, "missing", strings.Join(all.Missing, " "), "n2")
 	})
 }
+
+func TestTopNamesAMemberThatDoesNotAnswer(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		n1 := w.Widowed(reported)
+		top := strings.TrimSpace(n1.Send("GET", n1.Admin+"/v1/top", "").Body)
+		same(t, "top", top, `{"seconds":600,"callers":[],"buckets":[],"missing":["n2"]}`)
+	})
+}

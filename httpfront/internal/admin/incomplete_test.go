@@ -254,3 +254,16 @@ func TestNamesThatNoPeerHasConfirmedTakeNoFurtherMemory(t *testing.T) {
 		}
 	})
 }
+
+func TestListOfAllOverridesNamesAMemberThatDoesNotAnswer(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		n1, _, _ := reporting(w)
+		list := func(query string) string {
+			return strings.TrimSpace(n1.Send("GET", n1.Admin+"/v1/overrides"+query, "").Body)
+		}
+		same(t, "while all answer", list(""), `{"overrides":[]}`)
+		w.Net.Crash("n3") // but gossip does not say so
+		same(t, "all", list(""), `{"overrides":[],"warnings":["n3`+unconfirmed+`"]}`)
+		same(t, "one customer", list("?account=1"), `{"overrides":[]}`)
+	})
+}

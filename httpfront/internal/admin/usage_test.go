@@ -1,9 +1,11 @@
 package admin_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"weir/cluster"
 	"weir/httpfront/internal/server"
@@ -114,4 +116,52 @@ func TestPagesBeyondTheFirstThousandSkipAndRepeatNobody(t *testing.T) {
 		}
 	}
 	same(t, "customers", len(seen), customers)
+}
+
+// pageOfOne returns the account of a page with one row, its cursor, and why the list is incomplete.
+func pageOfOne(n *node, after string) (account, next, incomplete string) {
+	var page struct {
+		Usage      []struct{ Key map[string]string }
+		Next       string
+		Incomplete []string
+	}
+	same(n.T, "the answer", json.Unmarshal([]byte(n.Send("GET", n.Admin+"/v1/usage?limit=1&after="+after, "").Body), &page), nil)
+	return page.Usage[0].Key["account"], page.Next, strings.Join(page.Incomplete, "|")
+}
+
+func chargeAccount(n *node, account string, cost int) {
+	n.Decide(fmt.Sprintf(`{"buckets":["monthly"],"caller":{"account":%q},"action":"charge","cost":%d}`, account, cost))
+}
+
+func TestListThatIsReadAnewSaysWhetherCustomersHaveMoved(t *testing.T) {
+	const moved = "customers have moved since an earlier page, so some may be missing or repeated; " +
+		"try again, and read all pages from one node, less than two minutes apart, and at most four lists at once"
+	losses := map[string]func(n, other *node) *node{
+		"a pause": func(n, _ *node) *node {
+			time.Sleep(3 * time.Minute)
+			return n
+		},
+		"four further lists": func(n, _ *node) *node {
+			for range 4 {
+				pageOfOne(n, "")
+			}
+			return n
+		},
+		"another node": func(_, other *node) *node { return other },
+	}
+	for cause, loseList := range losses {
+		virtually(t, func(t *testing.T, w *world) {
+			n1, n2 := w.Pair(reported)
+			for i, account := range []string{"d", "c", "b", "a"} {
+				chargeAccount(n1, account, 10*(i+1))
+			}
+			_, next, _ := pageOfOne(n1, "")
+			n := loseList(n1, n2)
+			account, next, incomplete := pageOfOne(n, next)
+			same(t, cause+", without traffic", account+incomplete, "b")
+			chargeAccount(n1, "d", 25)
+			account, _, incomplete = pageOfOne(loseList(n, n1), next)
+			same(t, cause+", after d has passed the cursor", account+" "+incomplete, "c "+moved)
+		})
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/httpfront/internal/server"
 	"weir/policy"
 	"weir/ring"
 )
@@ -185,4 +186,38 @@ func TestWhyRefusesBadPersons(t *testing.T) {
 	} {
 		same(t, bad.person, askWhy(n, bad.person), `400 {"type":"about:blank","title":"Bad Request","status":400,"detail":"`+bad.detail+`","field":"`+bad.field+`"}`)
 	}
+}
+
+func TestWhyFindsOperationsByParamsAndAddress(t *testing.T) {
+	n := start(t, setup{Rules: "version: 1\nallowances: {invite: {r: {kind: bucket, key: [params.org, ip64], limit: 1, window: 9s}}}"})
+	for range 2 {
+		n.Send("POST", n.API+"/v1/allowances/invite", `{"subject":{"account":"7","ip":"192.0.2.1"},"params":{"org":"a b"}}`)
+	}
+	want := strings.Replace(refusedBy("bucket", "invite/r", "", "192.0.2.1", 1, "00:00:00", `9,"params":"org=a%20b"`), "GET /plain", "", 1)
+	for _, by := range []string{`"ip":"192.0.2.1"`, `"params":{"org":"a b"}`, `"bucket":"invite/r"`} {
+		same(t, by, askWhy(n, by), explained("", want, ""))
+	}
+}
+
+func TestWhyIgnoresPorts(t *testing.T) {
+	n := start(t, setup{Rules: "version: 1\nbuckets: {plain: {limit: 1, window: 1h}}\nroutes: {GET /plain: [plain]}\n"})
+	for _, ip := range []string{"[2001:db8::1]:1", "[2001:db8::1]:2", "[2001:db8::1]:3", "2001:db8::1"} {
+		n.Decide(`{"route":"GET /plain","caller":{"ip":"` + ip + `"}}`)
+	}
+	if got := askWhy(n, `"ip":"[2001:db8::1]:4"`); !strings.Contains(got, `"ip":"2001:db8::1","count":3,`) {
+		t.Errorf("want one row of 3 refusals: %s", got)
+	}
+}
+
+func TestApplicationInLatin1HidesNoRefusalOfAnotherNode(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		n1, n2 := w.Pair("version: 1\nbuckets: {user: {limit: 1, window: 1h}}\n")
+		from := policy.Caller{Account: "7", Credential: new("bearer"), Application: "B\xfcro"}
+		for range 2 {
+			_, err := n2.Limiter.Decide(t.Context(), &policy.Request{Buckets: []string{"user"}, Caller: from})
+			same(t, "the error", err, nil)
+		}
+		why := n1.SendAs("POST", n1.Admin+"/v1/why", `{"account":"7"}`, "Content-Type", server.TypeJSON).Body
+		same(t, "why: "+why, strings.Contains(why, "\"application\":\"B\ufffdro\""), true)
+	})
 }

@@ -1,0 +1,58 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+
+	"weir/tests/kit/testclock"
+)
+
+func TestPreviewSaysFromWhenANewlyReportedBucketCanBeChecked(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	c := startStored(t, strings.Replace(oneQuota, ", report: true", "", 1), dir, testclock.New())
+	c.spend("acme", 40_000, "")
+	c.on("01-20")
+	c.edit(oneQuota)
+	lower := writeTemp(t, strings.Replace(oneQuota, "50000", "30000", 1))
+	const unchecked = "1 No customer that weir could check would be locked out\n\n" +
+		"Not checked: monthly: the limit goes from 50,000 to 30,000, " +
+		"and customers without a request since report was added are not listed; " +
+		"it can be checked from 2026-02-20 03:00 UTC\n"
+	same(t, "after the edit", c.run("policy preview", lower), unchecked)
+	same(t, "the list", c.run("usage"), "0 No count is listed for the running period\n")
+
+	if err := c.Nodes[0].Close(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	c = startStored(t, oneQuota, dir, c.Clock)
+	same(t, "after a restart", c.run("policy preview", lower), unchecked)
+	c.on("02-21")
+	same(t, "after that date", c.firstLine("policy preview "+lower), "0 No customer would be locked out")
+}
+
+func TestPreviewListsCustomersWhoseNamesOnlyKeepABillingDay(t *testing.T) {
+	t.Parallel()
+	c := startOne(t, strings.Replace(oneQuota, ", report: true", "", 1))
+	c.run("override set --param org=acme --billing-day 15")
+	c.spend("acme", 40_000, "")
+	c.run("why --param org=acme") // which writes the name
+	c.edit(oneQuota)
+	output := c.run("policy preview", writeTemp(t, strings.Replace(oneQuota, "50000", "30000", 1)))
+	same(t, "the preview", linesWith(output, "locked out"), "1 At least 1 customer would be locked out\n"+
+		"org=acme  monthly  40,000  50,000  30,000  locked out\n")
+	same(t, "its usage", c.run("usage --csv --param org=acme"), "0 bucket,params.org,used,limit,starts,ends\n"+
+		"monthly,acme,40000,50000,2025-12-15T00:00:00Z,2026-01-15T00:00:00Z\n")
+}
+
+func TestPreviewListsABanInABucketWithTwoParts(t *testing.T) {
+	t.Parallel()
+	const rules = "version: 1\nbuckets: {seats: {limit: 0, period: month, key: [params.org, params.team], flags: {PRO: 10}, report: true}}\n"
+	c := startOne(t, rules)
+	c.run("override set --param org=acme --flag PRO")
+	output := c.run("policy preview", writeTemp(t, strings.Replace(rules, "PRO", "TEAM", 1)))
+	same(t, "the preview", linesWith(output, "locked out"), "1 At least 1 customer would be locked out\n"+
+		"org=acme  seats      0      10      0  locked out\n")
+}
+
+const seatRules = "version: 1\nbuckets: {seats: {limit: 2, period: month, key: [params.org, caller]%s}}\n"
