@@ -1,4 +1,6 @@
 // Package cli has the commands of weir, with their flags and their help.
+//
+// Other programs may not rely on this package: any release may change it.
 package cli
 
 import (

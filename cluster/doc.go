@@ -1,5 +1,7 @@
 // Package cluster decides groups of checks on the nodes that hold their partitions.
 //
+// Other programs may rely only on the names that tests/testdata/go-names.txt lists.
+//
 // # The way of a group
 //
 // The checks of a group share a partition, and its holder decides them together. Read decide.go

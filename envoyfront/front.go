@@ -1,5 +1,7 @@
 // Package envoyfront answers Envoy's rate limit protocol over gRPC.
 //
+// Other programs may not rely on this package: any release may change it.
+//
 // It only translates: a call becomes descriptors (request.go), the limiter decides them, and the
 // decision becomes the response (response.go). Where the protocol is silent, the front follows
 // envoyproxy/ratelimit. docs/envoy.md lists the differences.

@@ -1,6 +1,8 @@
 // Package leaky implements the arithmetic of a rate limit. The whole state of a
 // bucket is one integer, its [Word], and a [Rule] takes, peeks, charges and refunds units.
 //
+// Other programs may rely only on the names that tests/testdata/go-names.txt lists.
+//
 // The package has no clock and does no I/O. The time is a parameter of every call
 // (now, in Unix nanoseconds), so equal arguments give equal results. There is no
 // floating point anywhere.

@@ -2,6 +2,8 @@
 // fronts read requests, ask a [Limiter] and write its answers, and an API server that
 // embeds a node asks it directly.
 //
+// Other programs may rely only on the names that tests/testdata/go-names.txt lists.
+//
 // There are four kinds of questions. [Limiter.Decide] is about requests of an API, whose
 // limits the policy knows by route. [Limiter.Operate] is about an operation inside a
 // handler, such as a login. [Limiter.Check] is about limits that the caller brings along.

@@ -1,6 +1,8 @@
 // Package node runs one member of a cluster. The node joins, decides requests, saves its buckets, and
 // hands them over when it leaves. Callers reach it through a [Front]. A program that embeds the node
 // uses [Node.Limiter].
+//
+// Other programs may rely only on the names that tests/testdata/go-names.txt lists.
 package node
 
 import (

@@ -1,6 +1,8 @@
 // Package policy holds the limits of an API: buckets, routes and operations. It turns a
 // request into checks of buckets, and knows nothing about their state.
 //
+// Other programs may rely only on the names that tests/testdata/go-names.txt lists.
+//
 // Package [weir/policy/file] reads a policy from YAML.
 //
 // # Reading the code

@@ -1,5 +1,7 @@
 // Package proxy passes the requests that weir allows to one application.
 //
+// Other programs may not rely on this package: any release may change it.
+//
 // It is the Go client's Limit around [httputil.ReverseProxy], and has no rules of its own about limits. It changes as
 // little of a request and a response as it can. A request takes this way:
 //

@@ -1,6 +1,8 @@
 // Package ring implements membership and placement: which nodes there are, and which of them
 // owns each partition.
 //
+// Other programs may rely only on the names that tests/testdata/go-names.txt lists.
+//
 // A [View] is the membership at one moment, with the owner of each partition and its replica,
 // the member that would own the partition if the owner were gone. If both are in one availability
 // zone, a member outside it is the replica instead. A View is a pure function of the members, so

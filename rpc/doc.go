@@ -1,6 +1,8 @@
 // Package rpc carries decisions, and the messages by which nodes share their state, from
 // node to node: msgpack frames over TCP, with any number of calls on one connection.
 //
+// Other programs may not rely on this package: any release may change it.
+//
 // # Frames
 //
 // A frame is its length (four bytes, big-endian, 1 to [MaxFrame]) and a msgpack array:

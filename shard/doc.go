@@ -1,6 +1,8 @@
 // Package shard implements the state of one partition: a table that maps the
 // fingerprint of a count's key to the count's word.
 //
+// Other programs may not rely on this package: any release may change it.
+//
 // The table is lock-free: a take changes its word with a compare-and-swap. Its mutex is for
 // rebuilds, scans and operations that lower a word. A whole decision is not lock-free: the
 // table's callers take short locks, which docs/architecture.md lists.

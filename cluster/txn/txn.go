@@ -1,5 +1,7 @@
 // Package txn executes transactions: lists of checks that may lie in several partitions.
 //
+// Other programs may not rely on this package: any release may change it.
+//
 // Neighbouring checks of one partition form a group, which a [Store] decides at one instant. An
 // [Executor] works in rounds. Each round sends groups of all transactions to the store together, so a
 // batch of similar transactions needs as many round trips as one of them.

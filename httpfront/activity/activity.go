@@ -1,6 +1,8 @@
 // Package activity keeps a history of the decisions of a whole cluster: ten minutes, in
 // steps of five seconds.
 //
+// Other programs may not rely on this package: any release may change it.
+//
 // Each node records its own decisions and regularly fetches those of the others, so the
 // history of a node outlives it. The package has no network. Its user carries the messages:
 // the [Recorder.Request] of one node, the [Recorder.Reply] of another, which the first one

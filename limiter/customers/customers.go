@@ -1,6 +1,8 @@
 // Package customers has what operators ask about customers, and what they change: overrides, usage, the reasons for
 // refusals, the history of changes, previews and restores.
 //
+// Other programs may not rely on this package: any release may change it.
+//
 // It reads and writes the cluster's records and blocks itself, but reaches counters only through package engine.
 // A decision calls nothing here but [Service.NoteRefusal].
 package customers

@@ -1,5 +1,7 @@
 // Package engine has what decisions and customer support both need: the policy in force, and the way to the counters.
 //
+// Other programs may not rely on this package: any release may change it.
+//
 // [Engine.InForce] returns the policy. A request keeps that one to its end, whatever is loaded meanwhile. Nodes
 // agree on edits of its calendars (calendars.go), and on the running period of each customer (proposals.go). names.go
 // keeps the names of reported customers within their bound.

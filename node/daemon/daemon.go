@@ -1,4 +1,6 @@
 // Package daemon assembles what the command weir runs: a node and its fronts.
+//
+// Other programs may not rely on this package: any release may change it.
 package daemon
 
 import (

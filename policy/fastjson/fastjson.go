@@ -1,5 +1,7 @@
 // Package fastjson reads the bodies of requests for decisions.
 //
+// Other programs may not rely on this package: any release may change it.
+//
 // Each body is read in one of two ways. A hand-written [reader] reads nearly all of them
 // in one pass and without allocating memory: a call then takes 1.8 µs instead of 6.5. It
 // gives up at anything unusual. Then [Decode], which uses a JSON library, reads the text

@@ -10,6 +10,7 @@ import (
 	"maps"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -292,4 +293,25 @@ func (c *goCode) spellFunc(f *types.Signature) string {
 		returns = "(" + returns + ")"
 	}
 	return strings.TrimSpace("func(" + strings.Join(params, ", ") + ") " + returns)
+}
+
+// Go hides packages below internal/. Any other package of the server must say itself what it promises.
+func TestServerPackagesSayWhatTheyPromise(t *testing.T) {
+	list, err := exec.Command("go", "list", "-f", `{{if ne .Name "main"}}{{.ImportPath}}{{end}}`, "weir/...").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, recorded := readGoNames(t)
+	names := slices.Collect(maps.Keys(recorded))
+	exempt := regexp.MustCompile(`/internal/|^weir/(clients|examples|tests)/`)
+	for _, path := range slices.DeleteFunc(strings.Fields(string(list)), exempt.MatchString) {
+		want := "// Other programs may not rely on this package"
+		if slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, path+".") }) {
+			want = "// Other programs may rely only on the names that tests/testdata/go-names.txt lists."
+		}
+		files, _ := filepath.Glob(filepath.Join("../..", strings.TrimPrefix(path, "weir/"), "*.go"))
+		if !slices.ContainsFunc(files, func(file string) bool { return strings.Contains(nodetest.ReadFile(t, file), want) }) {
+			t.Errorf("the comment of %s lacks the line %q", path, want)
+		}
+	}
 }

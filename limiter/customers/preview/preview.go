@@ -1,5 +1,7 @@
 // Package preview shows what a change of limits does to customers, before it is made.
 //
+// Other programs may not rely on this package: any release may change it.
+//
 // Every change leads from one [world], a policy with its overrides, to another. A [comparison] streams the counters that
 // weir can name: those of reported buckets, and those whose key is the subject of an override. It finds the limit of
 // each in both worlds. Where they differ, it reads the count and works out whether each limit admits one more unit.
