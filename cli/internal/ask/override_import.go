@@ -196,7 +196,9 @@ func sizeOf(rows []importRow) (size int) {
 }
 
 // sendList sends a list until the node accepts it, and returns the rows that are left. The file notes the others.
-func (o *OverrideImport) sendList(file *importFile, list []importRow, query url.Values) (_ []importRow, found adminapi.OverridesSet, _ error) {
+func (o *OverrideImport) sendList(
+	file *importFile, list []importRow, query url.Values,
+) (_ []importRow, found adminapi.OverridesSet, _ error) {
 	send := o.askOverrides
 	if o.DryRun && len(file.bad) == 0 {
 		send = o.changeOverrides

@@ -122,7 +122,8 @@ func (c *Command) Execute(stdout, stderr io.Writer) (status int, err error) {
 	case big.NewRat(100*report.Refused, report.Decided()).Cmp(tolerated) > 0:
 		return console.ExitFailed, fmt.Errorf("%d of %d requests are refused, more than --max-refused %s", report.Refused, report.Decided(), *c.MaxRefused)
 	case 2*untested > lines:
-		return console.ExitUsage, fmt.Errorf("--max-refused: %d of %d lines were skipped, late or undecided; see the warnings", untested, lines)
+		return console.ExitUsage, fmt.Errorf("--max-refused: %d of %d lines were skipped, late or undecided; see the warnings",
+			untested, lines)
 	}
 	return console.ExitOK, nil
 }

@@ -28,7 +28,9 @@ func (a *Admin) describeBlock(b cluster.Block) adminapi.Block {
 	rest := (b.Rest + time.Millisecond - 1).Truncate(time.Millisecond)
 	verified := b.By != "" && b.By == a.Customers.History.Blocked(b.Caller).VerifiedBy
 	end := a.Now().Add(rest).Truncate(time.Millisecond).UTC()
-	return adminapi.Block{Caller: hashText(b.Caller), RetryAfter: rest.Seconds(), EndsAt: end, Reason: b.Reason, By: b.By, Verified: verified}
+	return adminapi.Block{
+		Caller: hashText(b.Caller), RetryAfter: rest.Seconds(), EndsAt: end, Reason: b.Reason, By: b.By, Verified: verified,
+	}
 }
 
 const maxBy = 64 // bytes of an operator's name

@@ -48,7 +48,8 @@ func (a *Admin) previewPolicy(r *server.Request) server.Answer {
 	if len(e.Buckets) > 0 {
 		e.Incomplete = append(e.Incomplete, a.missingNames(limiter.UsageQuery{}, 0)...)
 	}
-	return answer(adminapi.Previewed{InForce: a.Limiter.Policy().Hash(), Effect: a.withLosses(ctx, e), Whole: true}, json.Deterministic(true))
+	previewed := adminapi.Previewed{InForce: a.Limiter.Policy().Hash(), Effect: a.withLosses(ctx, e), Whole: true}
+	return answer(previewed, json.Deterministic(true))
 }
 
 // withLosses adds to an effect why its counts may be too low.

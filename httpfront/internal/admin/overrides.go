@@ -249,5 +249,6 @@ func (a *Admin) removeOverride(r *server.Request) server.Answer {
 		return server.BadRequest(err).Answer()
 	}
 	left := a.newDescriber(showsEffect).describe(a.Customers.Overrides(subject))
-	return answer(adminapi.OverrideRemoved{Was: was, Written: adminapi.Written(w), Overrides: left, Effect: foreseen}, json.Deterministic(true))
+	removed := adminapi.OverrideRemoved{Was: was, Written: adminapi.Written(w), Overrides: left, Effect: foreseen}
+	return answer(removed, json.Deterministic(true))
 }

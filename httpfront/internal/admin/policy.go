@@ -45,7 +45,9 @@ func traitsOf(b *policy.Bucket) adminapi.Traits {
 }
 
 func describeBucket(b *policy.Bucket) adminapi.Bucket {
-	described := adminapi.Bucket{Name: b.Name, Params: b.Placeholders, Window: b.Window().Seconds(), Counts: "requests", Traits: traitsOf(b)}
+	described := adminapi.Bucket{
+		Name: b.Name, Params: b.Placeholders, Window: b.Window().Seconds(), Counts: "requests", Traits: traitsOf(b),
+	}
 	described.Limit = b.Limit()
 	if pace := b.Pace; pace.Burst != pace.Limit {
 		described.Limit, described.Burst, described.Per = pace.Limit, pace.Burst, pace.Window.Seconds()

@@ -305,7 +305,8 @@ func (a *Admin) blocksOf(callers []policy.Caller, hash uint64, network netip.Pre
 		})
 		switch {
 		case i >= 0:
-			found = append(found, adminapi.CallerBlock{Block: a.describeBlock(b), Credential: callers[i].Kind(), Application: callers[i].Application})
+			c := &callers[i]
+			found = append(found, adminapi.CallerBlock{Block: a.describeBlock(b), Credential: c.Kind(), Application: c.Application})
 		case network.IsValid() && b.Caller == a.Customers.Subnet(network.Addr()):
 			found = append(found, adminapi.CallerBlock{Block: a.describeBlock(b), Network: network.String()})
 		case b.Caller == hash:
