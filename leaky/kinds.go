@@ -12,7 +12,7 @@ import (
 //
 //  1. a constant at the end of this enumeration, and a row at the end of the table below;
 //  2. its arithmetic, in this package if one word holds its state, or else in package shard;
-//  3. a field in fields.go and in policy.Limit, if policies can choose it;
+//  3. a field in fields.go, and its spelling in policy.Limit, policy/file, policy/fastjson and the clients, if users can choose it;
 //  4. a step in docs/releases.md, because the latest release cannot decide it;
 //  5. its rules in the model, and its column in the table of docs/concepts.md. Their tests fail until then.
 type Kind uint8
