@@ -9,7 +9,18 @@ from ._errors import AwayError, RequestError, SetupError, WeirError
 from ._fallback import Fallback
 from ._middleware._handlers import permit_of
 from ._permit import AsyncPermit, Permit
-from ._types import Action, AllowanceRequest, Caller, Check, Decision, Details, Refundable, RefusedError, Request, Result
+from ._types import (
+    Action,
+    AllowanceRequest,
+    Caller,
+    Check,
+    Decision,
+    Details,
+    Refundable,
+    RefusedError,
+    Request,
+    Result,
+)
 
 __all__ = [
     "Action",
