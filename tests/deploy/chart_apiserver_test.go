@@ -30,6 +30,8 @@ func checkChart(k *kubernetes) {
 	k.addKinds(gateway, "charts/gateway-helm/crds/generated/gateway.envoyproxy.io_backendtrafficpolicies.yaml")
 	k.addKinds(gateway, "charts/gateway-helm/crds/generated/gateway.envoyproxy.io_clienttrafficpolicies.yaml")
 	k.addKinds("github.com/envoyproxy/gateway@v1.8.0", "charts/gateway-helm/charts/crds/crds/generated/gateway.envoyproxy.io_envoyproxies.yaml") // has mergeType
+	const withoutConditions = `kubectl get customresourcedefinitions -o go-template='{{range .items}}{{not .status.conditions}}{{end}}'`
+	k.run("while " + withoutConditions + " | grep true; do sleep 0.1; done") // kubectl wait fails on those, instead of waiting
 	k.run("kubectl wait --for condition=Established --all customresourcedefinitions")
 	for _, file := range []string{"istio-flood.yaml", "envoy-gateway-flood.yaml"} {
 		k.run("sed s/istio-system/gateways/ " + here + "/../proxies/" + file + " | kubectl create --dry-run=server --warnings-as-errors -f -")
