@@ -13,6 +13,7 @@ import (
 	"weir/cluster"
 	"weir/internal/english"
 	"weir/internal/faults"
+	"weir/internal/features"
 	"weir/internal/overview"
 	"weir/internal/records"
 	"weir/internal/storage/roster"
@@ -135,21 +136,24 @@ func (a *Admin) notReturned(reported map[string]cluster.MemberStatus) (list []ov
 
 // describeDamage says which members may lack counts or names because of a bad file.
 //
-// A member of release 0.21 does not say whether it does. A list of usage needs proof, so it names every such member. Other
-// answers name it only if it has a fault of its files, or no backup would be complete during an upgrade.
+// A member of release 0.21 never says that its files are intact. A list of usage needs that proof, so it names every such
+// member. Other answers do not, or no backup would be complete during an upgrade.
 func describeDamage(all map[string]cluster.MemberStatus, needsProof bool) (reasons []string) {
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		switch s := all[name]; {
-		case s.FilesIntact == nil:
-			if needsProof || slices.ContainsFunc(s.Faults, isAboutFiles) {
-				reasons = append(reasons, name+" runs an earlier release, which does not say whether it could load all of its files; "+
-					"see weir status, and try again after the upgrade")
-			}
-		case !*s.FilesIntact:
+		case hasBadFile(&s):
 			reasons = append(reasons, name+" could not load all of its files; see weir status")
+		case s.FilesIntact == nil && needsProof:
+			reasons = append(reasons, name+" runs an earlier release, which does not say whether it could load all of its files; "+
+				"see weir status, and try again after the upgrade")
 		}
 	}
 	return reasons
 }
 
-func isAboutFiles(f faults.Fault) bool { return f.Kind == faults.Snapshot || f.Kind == faults.Records }
+func hasBadFile(s *cluster.MemberStatus) bool {
+	if s.FilesIntact != nil {
+		return !*s.FilesIntact
+	}
+	return slices.ContainsFunc(s.Faults, func(f faults.Fault) bool { return features.NamesDamage(f.Text) })
+}

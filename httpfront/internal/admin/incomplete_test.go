@@ -95,11 +95,12 @@ func TestAnswersGoByWhatMembersSayOfTheirFiles(t *testing.T) {
 		fault = `"faults":[{"kind":"records","text":"found damage in its records"}]`
 	)
 	for name, c := range map[string]struct{ status, list, backup string }{
-		"a healthy node":       {"", "", ""},
-		"a bad file":           {`{"files_intact":false}`, damaged, damaged},
-		"only words of damage": {`{"files_intact":true,` + fault + `}`, "", ""},
-		"0.21":                 {`{"faults":[{"kind":"clock","text":"is late"}]}`, unknown, ""},
-		"0.21 with a bad file": {`{` + fault + `}`, unknown, unknown},
+		"a healthy node":        {"", "", ""},
+		"a bad file":            {`{"files_intact":false}`, damaged, damaged},
+		"only words of damage":  {`{"files_intact":true,` + fault + `}`, "", ""},
+		"0.21":                  {`{"faults":[{"kind":"clock","text":"is late"}]}`, unknown, ""},
+		"0.21 with a bad file":  {`{` + fault + `}`, damaged, damaged},
+		"0.21 with a full disk": {`{"faults":[{"kind":"snapshot","text":"cannot save: no space left on device"}]}`, unknown, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			virtually(t, func(t *testing.T, w *world) {

@@ -7,7 +7,7 @@ import (
 	"weir/internal/clientip"
 )
 
-// The block of a network is that of a caller with the hash [limiter.Limiter.Subnet]. The history has its name.
+// The block of a network is that of a caller with the hash [weir/limiter/customers.Service.Subnet]. The history has its name.
 
 // namesNetwork reports whether the request has a network in place of a caller's address.
 func namesNetwork(ref *adminapi.CallerRef) bool {
