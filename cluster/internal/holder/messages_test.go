@@ -67,7 +67,7 @@ func TestIgnoresMessagesOfAnEarlierLease(t *testing.T) {
 	h.run(300 * time.Millisecond)
 	h.expectRoles("A is the holder again", "A", 3, "B")
 	for _, kind := range []rpc.MessageKind{revokeReplica, dropCopy} {
-		h.receive(packet{"A", "B", rpc.Message{Kind: kind, Epoch: 1, Number: h.nodes["A"].p.number}})
+		h.receive(packet{"A", "B", rpc.Message{Kind: kind, Epoch: 1, Number: h.nodes["A"].p.number, Stamp: h.nodes["A"].p.stamp()}})
 		h.deliver()
 		h.expectRoles("unchanged", "A", 3, "B")
 	}
@@ -88,6 +88,7 @@ func TestIgnoresLateMessages(t *testing.T) {
 		{Kind: suggestTakeover, Epoch: 1, Node: id("C")},
 		{Kind: 200},
 	} {
+		m.Stamp = h.nodes["A"].p.stamp() // so that only its age can speak against it
 		h.receive(packet{"A", "B", m})
 		h.deliver()
 	}
@@ -130,6 +131,7 @@ func TestNewHolderCorrectsTheReplacedOne(t *testing.T) {
 		{rpc.Message{Kind: grantLease, Epoch: 2, Number: 905}, grantRefused},
 	} {
 		var out Out
+		c.m.Stamp = h.nodes["B"].p.stamp()
 		h.nodes["B"].p.Receive(h.now, id("A"), &c.m, &out)
 		what := messageNames[c.m.Kind]
 		if len(out.Messages) != 1 {
@@ -206,11 +208,11 @@ func TestRefusesASecondGrantOfTheSameEpoch(t *testing.T) {
 	h.views("B", "A", "C")
 	h.waitFor("B is the holder", func() bool { return h.holds("B") })
 	var out Out
-	h.nodes["B"].p.Receive(h.now, id("C"), &rpc.Message{Kind: grantLease, Epoch: 2, Number: 900}, &out)
+	h.nodes["B"].p.Receive(h.now, id("C"), &rpc.Message{Kind: grantLease, Epoch: 2, Number: 900, Stamp: h.nodes["B"].p.stamp()}, &out)
 	expect(t, "answers", len(out.Messages), 1)
 	expect(t, "answer to another node's grant", messageNames[out.Messages[0].Kind], messageNames[grantRefused])
 	out = Out{}
-	h.nodes["B"].p.Receive(h.now, id("A"), &rpc.Message{Kind: grantLease, Epoch: 2, Number: 900}, &out)
+	h.nodes["B"].p.Receive(h.now, id("A"), &rpc.Message{Kind: grantLease, Epoch: 2, Number: 900, Stamp: h.nodes["B"].p.stamp()}, &out)
 	expect(t, "answer to the repeated grant", messageNames[out.Messages[0].Kind], messageNames[grantAccepted])
 }
 
@@ -219,7 +221,7 @@ func TestRefusesAGrantBeforeTheLastUpdate(t *testing.T) {
 	h := newCluster(t, "B", "C")
 	h.view("B", "B", "A", "C")
 	var out Out
-	h.nodes["B"].p.Receive(h.now, id("A"), &rpc.Message{Kind: grantLease, Epoch: 2, Number: 1}, &out)
+	h.nodes["B"].p.Receive(h.now, id("A"), &rpc.Message{Kind: grantLease, Epoch: 2, Number: 1, Stamp: h.nodes["B"].p.stamp()}, &out)
 	expect(t, "answer", messageNames[out.Messages[0].Kind], messageNames[grantRefused])
 	expect(t, "B is the holder", h.holds("B"), false)
 }
