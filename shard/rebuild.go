@@ -15,6 +15,7 @@ const stride = 32
 // Sweep drops expired words if that frees at least an eighth of the claimed slots, or if
 // the table is much too large. It returns by how many bytes the table has shrunk.
 func (t *Table) Sweep(now int64) (freed int) {
+	t.sweepSeconds(now)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.moveAll(now)

@@ -1,0 +1,86 @@
+package shard
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"weir/leaky"
+)
+
+// This file ends the counts of a second. A tally expires at a whole minute, so they would take room for up to two.
+//
+// Only the table that has begun such a count knows its end. It empties the count when it begins a later one, and reports that
+// like any change, so that the replica follows. A sweep empties it without a report: the replica of a table that has fallen idle
+// keeps the counts of its last three seconds until they expire. So does a table that has got them by a hand-over or from a snapshot.
+
+// secondGrace is how long such a count outlives its second, for nodes whose wall clocks are behind.
+const secondGrace = int64(2 * time.Second)
+
+// second is a count of a second that this table has begun.
+type second struct {
+	fingerprint uint64
+	due         int64 // when to empty it
+	expiry      int64 // the latest that its tally can have, unless an edit of the calendar has prolonged it
+}
+
+// seconds has those that are not yet reported as empty, in the order of their beginning.
+type seconds struct {
+	mu   sync.Mutex // taken before Table.mu
+	list []second
+}
+
+// isOfASecond reports whether the check counts in a period of one second, and nobody reads the count afterwards.
+func isOfASecond(c *leaky.Check) bool {
+	return c.Zoned.Fingerprint != 0 && c.Rule.Window() == time.Second
+}
+
+// applyToSecond is applyToCount for such a check.
+func (t *Table) applyToSecond(action leaky.Action, c *leaky.Check, now int64, changed report) leaky.Result {
+	isNew := t.Get(c.Fingerprint) == 0
+	res := t.applyToCount(action, c, now, changed)
+	if !isNew {
+		return res
+	}
+	if word := t.Get(c.Fingerprint); word != 0 {
+		due := now + int64(c.Rule.Interval()) + secondGrace
+		t.beginSecond(second{c.Fingerprint, due, leaky.TallyExpiry(word) + int64(time.Minute)}, now, changed)
+	}
+	return res
+}
+
+// beginSecond notes a new count, and empties and reports those that are due.
+func (t *Table) beginSecond(begun second, now int64, changed report) {
+	s := &t.seconds
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for ; len(s.list) > 0 && s.list[0].due <= now; s.list = s.list[1:] {
+		if ended := s.list[0]; ended.fingerprint != begun.fingerprint { // a clock that is far behind can begin it again
+			t.emptySecond(ended, now)
+			changed(ended.fingerprint)
+		}
+	}
+	s.list = append(s.list, begun)
+}
+
+// sweepSeconds empties the counts that are due, and forgets those that have expired on the replica, too.
+func (t *Table) sweepSeconds(now int64) {
+	s := &t.seconds
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, each := range s.list {
+		if each.due <= now {
+			t.emptySecond(each, now)
+		}
+	}
+	s.list = slices.DeleteFunc(s.list, func(each second) bool { return each.expiry <= now })
+	if len(s.list) == 0 {
+		s.list = nil
+	}
+}
+
+func (t *Table) emptySecond(ended second, now int64) {
+	if word := t.Get(ended.fingerprint); word != 0 && leaky.TallyExpiry(word) <= ended.expiry {
+		t.Set(ended.fingerprint, 0, now)
+	}
+}
