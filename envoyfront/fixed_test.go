@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	fixedWindows = "\nfixed_windows: true\n"
+	draining     = "\nfixed_windows: false\n"
 	fiftyASecond = "- {key: k, rate_limit: {unit: second, requests_per_unit: 50}}"
 	costsFive    = "k=1 hits_addend{value:5}"
 )
@@ -42,7 +42,7 @@ func (w *world) warnings() *strings.Builder {
 
 func TestOverloadedLimitKeepsAdmittingInFixedWindows(t *testing.T) {
 	for _, descriptor := range []string{costsFive, "own=1 hits_addend{value:5} limit{requests_per_unit:50 unit:SECOND}"} {
-		virtually(t, fiftyASecond+fixedWindows, func(w *world) {
+		virtually(t, fiftyASecond, func(w *world) {
 			log := w.warnings()
 			w.same(descriptor, w.overload(descriptor), "[10 10 10 10 10 10 10 10]")
 			w.same("warnings", log, "")
@@ -52,13 +52,13 @@ func TestOverloadedLimitKeepsAdmittingInFixedWindows(t *testing.T) {
 
 func TestStarvedLimitIsLoggedOnceWithItsRemedy(t *testing.T) {
 	for descriptor, label := range map[string]string{costsFive: "k", costsFive + " limit{requests_per_unit:50 unit:SECOND}": ownLimit} {
-		virtually(t, fiftyASecond, func(w *world) {
+		virtually(t, fiftyASecond+draining, func(w *world) {
 			log := w.warnings()
 			w.same("admitted", w.overload(descriptor), "[12 12 12 12 6 0 0 0]")
 			_, line, _ := strings.Cut(log.String(), " level=WARN ")
 			w.same("log", line, `msg="a descriptor's own hits count although they are refused, `+
 				`so its limit admits nothing while they keep coming" domain=d descriptor=`+label+
-				` hint="if the gateway sends these hits before the request, write fixed_windows: true in the domain's file"`+"\n")
+				` hint="if the gateway sends these hits before the request, remove fixed_windows: false from the domain's files"`+"\n")
 		})
 	}
 }
@@ -67,7 +67,7 @@ func TestLimitsThatDoNotStarveAreNotLogged(t *testing.T) {
 	virtually(t, fiftyASecond+`
 - {key: tokens, rate_limit: {unit: second, requests_per_unit: 50}}
 - {key: trial, shadow_mode: true, rate_limit: {unit: second, requests_per_unit: 50}}
-- {key: banned, rate_limit: {unit: second, requests_per_unit: 0}}`, func(w *world) {
+- {key: banned, rate_limit: {unit: second, requests_per_unit: 0}}`+draining, func(w *world) {
 		log := w.warnings()
 		w.expect("k=1 hits_addend{value:48}", "OK | OK 2/50 960ms")
 		w.expect(costsFive, "OVER | OVER 0/50 160ms")
@@ -84,7 +84,7 @@ func TestLimitsThatDoNotStarveAreNotLogged(t *testing.T) {
 }
 
 func TestFixedWindowsForgetHitsAtTheirEnd(t *testing.T) {
-	virtually(t, twoRules+"- {key: banned, rate_limit: {unit: minute, requests_per_unit: 0}}"+fixedWindows, func(w *world) {
+	virtually(t, twoRules+"- {key: banned, rate_limit: {unit: minute, requests_per_unit: 0}}", func(w *world) {
 		w.clock.Advance(300 * time.Millisecond)
 		w.expect("a=1 hits_addend{value:100} | b=1", "OK | OK 0/100 700ms | OK 0/1 59.7s")
 		w.expect("a=1 hits_addend{}", "OK | OK 0/100 700ms")
@@ -108,7 +108,7 @@ func TestFixedWindowsKeepShadowQuotaAndReplacedRules(t *testing.T) {
 - {key: vip, rate_limit: {replaces: [{name: usual}], unit: second, requests_per_unit: 10}}
 - {key: trial, shadow_mode: true, rate_limit: {unit: second, requests_per_unit: 4}}
 - {key: model, quota_mode: true, rate_limit: {unit: minute, requests_per_unit: 5}}
-- {key: free, rate_limit: {unlimited: true}}`+fixedWindows, func(w *world) {
+- {key: free, rate_limit: {unlimited: true}}`, func(w *world) {
 		w.expect("usual=1 hits_addend{value:5} | vip=1 hits_addend{value:5} | free=1", "OK | OK 0 | OK 5/10 1s | OK 4294967295")
 		w.expect("usual=1 | trial=1 hits_addend{value:5}", "OK | OK 0/1 1s | OK 0/4 1s")
 		w.expect("trial=1", "OK | OK 0/4 1s")
@@ -154,17 +154,17 @@ func TestReloadsOfFixedWindowsKeepTheCountUnlessTheySaySo(t *testing.T) {
 }
 
 func TestOwnLimitSharesAFixedWindowWithItsRule(t *testing.T) {
-	virtually(t, twoRules+fixedWindows, func(w *world) {
+	virtually(t, twoRules, func(w *world) {
 		w.expect("a=1 hits_addend{value:50}", "OK | OK 50/100 1s")
 		w.expect("a=1 limit{requests_per_unit:60 unit:SECOND}", "OK | OK 9/60 1s")
-		w.limiter.SetPolicy(w.parse(policy.Policy{}, strings.Replace(twoRules, "second", "minute", 1)+fixedWindows))
+		w.limiter.SetPolicy(w.parse(policy.Policy{}, strings.Replace(twoRules, "second", "minute", 1)))
 		w.expect("a=1", "OK | OK 99/100 1m0s")
 		w.expect("a=1 limit{requests_per_unit:60 unit:SECOND}", "OK | OK 8/60 1s")
 	})
 }
 
 func TestRefusalsInManySecondsAreOneRecord(t *testing.T) {
-	virtually(t, fiftyASecond+fixedWindows, func(w *world) {
+	virtually(t, fiftyASecond, func(w *world) {
 		w.overload(costsFive)
 		var counts []any
 		for _, refusal := range w.limiter.CustomerService().Search(w.t.Context(), customers.Search{Values: []uint64{w.limiter.CustomerService().Value("k", "1")}}) {

@@ -169,7 +169,7 @@ func TestInvalidCallsNameTheFieldAndSpendNothing(t *testing.T) {
 }
 
 func TestValueThatIsNotUTF8Counts(t *testing.T) {
-	virtually(t, twoRules, func(w *world) {
+	virtually(t, twoRules+draining, func(w *world) {
 		wire, err := proto.Marshal(w.request("a=1 | b=é##"))
 		w.must(err)
 		raw := new(emptypb.Empty)

@@ -31,8 +31,8 @@ import (
 //   - Keys and values stay apart, where that service joins them by "_". So the key a_b does not match the entry a=b,
 //     and a "*" in a key is no wildcard.
 //   - An invalid call fails as InvalidArgument, not as Unknown, and the error names the field.
-//   - A hit drains in whole nanoseconds, rounded up. So at ten million hits a second the rate is up to 1 % too low, and
-//     it is at most a billion.
+//   - With fixed_windows: false, a hit drains in whole nanoseconds, rounded up. So at ten million hits a second the rate
+//     is up to 1 % too low, and it is at most a billion.
 
 // maxDescriptors bounds the work of a call.
 const maxDescriptors = 1000

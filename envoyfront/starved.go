@@ -27,7 +27,7 @@ func (f *Front) logStarved(domain string, descriptors []policy.Descriptor, resul
 		case deepensDebt(r) && !f.askedFirst.Has(s) && f.starved.isNew(s):
 			f.config.Log.Warn("a descriptor's own hits count although they are refused, so its limit admits nothing while they keep coming",
 				"domain", domain, "descriptor", s.descriptor,
-				"hint", "if the gateway sends these hits before the request, write fixed_windows: true in the domain's file")
+				"hint", "if the gateway sends these hits before the request, remove fixed_windows: false from the domain's files")
 		}
 	}
 }

@@ -57,7 +57,7 @@ type floodedNodes struct {
 
 // onSmallNodes runs a test on one node, and on three with replicas.
 func onSmallNodes(t *testing.T, onFull, kind string, test func(*testing.T, *floodedNodes)) {
-	const domain = "domain: shop\ndescriptors: [{key: k, rate_limit: {unit: day, requests_per_unit: 5}}]\n"
+	const domain = "domain: shop\nfixed_windows: false\ndescriptors: [{key: k, rate_limit: {unit: day, requests_per_unit: 5}}]\n"
 	base := limitertest.Parse(t, fmt.Sprintf(logins, onFull, kind))
 	rules, _, err := file.ParseDomains(base, map[string][]byte{"shop.yaml": []byte(domain)})
 	same(t, "error", err, nil)

@@ -6,7 +6,7 @@ import (
 	"weir/leaky"
 )
 
-// This file counts the descriptors of a domain with fixed_windows as envoyproxy/ratelimit does: each count starts
+// This file counts the descriptors of a domain with fixed windows as envoyproxy/ratelimit does: each count starts
 // again from 0 at every multiple of its unit since 1970. Such a count is a period, so holders need nothing new for it.
 
 // FixedWindowRule returns the rule of a period with the limit and the unit of a descriptor's rule.

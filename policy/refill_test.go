@@ -73,7 +73,7 @@ func TestRefillsNameTheBucketsThatBeginAnew(t *testing.T) {
 }
 
 func TestRefillsCoverDomains(t *testing.T) {
-	const shop = "{domain: shop, descriptors: [{key: k, value: a*, rate_limit: {unit: hour, requests_per_unit: 2}}]}"
+	const shop = "{domain: shop, fixed_windows: false, descriptors: [{key: k, value: a*, rate_limit: {unit: hour, requests_per_unit: 2}}]}"
 	with := func(domain string) *policy.Policy {
 		p, _, err := file.ParseDomains(mustParse(t, "version: 1"), map[string][]byte{"shop.yaml": []byte(domain)})
 		if err != nil {

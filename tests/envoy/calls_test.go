@@ -73,6 +73,15 @@ func startPair(t *testing.T, domain, yaml string) (pair, *testclock.Clock) {
 	return pair{domain, startOriginal(t, yaml, clock), startNode(t, yaml, clock)}, clock
 }
 
+// draining is the line of a file that only weir accepts.
+const draining = "fixed_windows: false\n"
+
+// startDrainingPair is startPair with counts that drain in weir.
+func startDrainingPair(t *testing.T, domain, yaml string) (pair, *testclock.Clock) {
+	clock := testclock.New()
+	return pair{domain, startOriginal(t, yaml, clock), startNode(t, draining+yaml, clock)}, clock
+}
+
 // agree returns the answer to a call, which must be the same from both.
 func (p pair) agree(t *testing.T, call string) string {
 	t.Helper()

@@ -16,7 +16,7 @@ descriptors:
   - {key: a, descriptors: [{key: b, rate_limit: {unit: day, requests_per_unit: 10}}]}
 `
 
-// differences lists where weir is meant to differ.
+// differences lists where weir is meant to differ, with fixed_windows: false.
 var differences = []struct {
 	name           string
 	steps          string // calls and waits, from midnight on
@@ -59,7 +59,7 @@ var differences = []struct {
 func TestIntendedDifferences(t *testing.T) {
 	for _, d := range differences {
 		t.Run(d.name, func(t *testing.T) {
-			p, clock := startPair(t, "shop", tenADay)
+			p, clock := startDrainingPair(t, "shop", tenADay)
 			var original, weir string
 			for step := range strings.SplitSeq(d.steps, "; ") {
 				if wait, err := time.ParseDuration(step); err == nil {
@@ -81,7 +81,7 @@ func TestIntendedDifferences(t *testing.T) {
 // The original names the end of its window. weir names the time until the bucket is empty, or until a
 // refused call would pass.
 func TestDurationUntilResetDiffers(t *testing.T) {
-	p, clock := startPair(t, "shop", tenADay)
+	p, clock := startDrainingPair(t, "shop", tenADay)
 	clock.Advance(time.Hour)
 	reset := func(s service, call string) time.Duration {
 		response, err := s(t.Context(), request(p.domain, call))

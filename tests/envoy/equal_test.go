@@ -93,7 +93,7 @@ func TestFixedWindowsGetEqualAnswersAtAnyTime(t *testing.T) {
   - {key: vip, rate_limit: {replaces: [{name: usual}], unit: minute, requests_per_unit: 8}}
 `
 	clock := testclock.New()
-	p := pair{"units", startOriginal(t, yaml, clock), startNode(t, "fixed_windows: true\n"+yaml, clock)}
+	p := pair{"units", startOriginal(t, yaml, clock), startNode(t, yaml, clock)}
 	random := rand.New(rand.NewPCG(1, 2))
 	pick := func(from ...string) string { return from[random.IntN(len(from))] }
 	for i, length := range []time.Duration{time.Second, time.Minute, time.Hour, day, 7 * day, 30 * day, 365 * day} {

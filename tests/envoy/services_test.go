@@ -69,6 +69,7 @@ func (c fixedConfig) ConfigUpdateEvent() <-chan provider.ConfigUpdateEvent {
 
 // startProgram starts the program weir. Its clock runs, so limits must be too slow to drain in a test.
 func startProgram(t *testing.T, yaml string) service {
+	yaml = draining + yaml // by the real clock, a fixed window could end during the test
 	net := nodetest.NewLoopback(t)
 	nodetest.Run(t, nil, net.Flags(1, "--envoy", net.At(1, 8082), "--envoy-config", directoryWith(t, yaml))...).AwaitReady()
 	return dial(t, net.At(1, 8082))

@@ -38,6 +38,6 @@ func TestEnvoyKeepsAdmittingAnOverloadedRouteInFixedWindows(t *testing.T) {
 		}
 		return fmt.Sprint(admitted)
 	}
-	same(t, "by default", overload(""), "[12 12 12 12 6 0 0]")
-	same(t, "in fixed windows", overload("fixed_windows: true"), "[10 10 10 10 10 10 10]")
+	same(t, "if counts drain", overload("fixed_windows: false"), "[12 12 12 12 6 0 0]")
+	same(t, "by default", overload(""), "[10 10 10 10 10 10 10]")
 }

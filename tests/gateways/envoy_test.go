@@ -18,9 +18,10 @@ import (
 	"weir/tests/kit/nodetest"
 )
 
-// shopDomain has limits of which no unit drains during a test.
+// shopDomain has limits of which no unit drains during a test. A fixed window could end.
 const shopDomain = `
 domain: shop
+fixed_windows: false
 descriptors:
   - {key: api_key, rate_limit: {unit: day, requests_per_unit: 3}}
   - {key: api_key, value: "busy*", rate_limit: {unit: year, requests_per_unit: 50000}}

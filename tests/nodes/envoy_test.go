@@ -84,7 +84,7 @@ func TestNodeShowsFixedWindowsInItsRules(t *testing.T) {
 		_, rules = nodetest.Get(t, "http://"+n.Self().Admin+"/rlconfig")
 		return rules
 	}
-	for field, shown := range map[string]string{"fixed_windows: true": ", fixed_windows: true", "fixed_windows: false": ""} {
+	for field, shown := range map[string]string{"": "", "fixed_windows: true": "", "fixed_windows: false": ", fixed_windows: false"} {
 		rules := load(field)
 		same(t, field, rules, "d.k: unit=DAY requests_per_unit=5"+shown+", shadow_mode: false, quota_mode: false\n")
 	}

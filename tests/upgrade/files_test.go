@@ -100,7 +100,7 @@ var firstSamples = []sample{
 
 const (
 	secondBuckets = "  tokens: {limit: 10, window: 10d, counts: cost}\n"
-	secondDomain  = "domain: shop\ndescriptors: [{key: user, rate_limit: {unit: day, requests_per_unit: 8}}]\n"
+	secondDomain  = "domain: shop\nfixed_windows: false\ndescriptors: [{key: user, rate_limit: {unit: day, requests_per_unit: 8}}]\n"
 )
 
 var secondSamples = append([]sample{

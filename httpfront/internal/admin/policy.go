@@ -103,8 +103,8 @@ func (a *Admin) listDomains(*server.Request) server.Answer {
 		if rule := r.Limit.Rule; !r.Limit.Unlimited {
 			limit = fmt.Sprintf("unit=%s requests_per_unit=%d", units[policy.Unit(rule.Window())], rule.Limit())
 		}
-		if domain.FixedWindows {
-			limit += ", fixed_windows: true"
+		if !domain.FixedWindows {
+			limit += ", fixed_windows: false"
 		}
 		name := fmt.Sprintf("%q", domain.Name+"."+r.Label) // escapes control characters
 		lines = append(lines, fmt.Sprintf("%s: %s, shadow_mode: %t, quota_mode: %t\n", name[1:len(name)-1], limit, r.Shadow, r.Quota))

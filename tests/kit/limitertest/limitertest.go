@@ -38,10 +38,10 @@ func check(t *testing.T, err error) {
 	}
 }
 
-// Parse returns a policy with the domain "shop", which allows 2 an hour for each value of the key k.
+// Parse returns a policy with the domain "shop", in which 2 an hour drain for each value of the key k.
 func Parse(t *testing.T, rules string) *policy.Policy {
 	t.Helper()
-	const shop = "{domain: shop, descriptors: [{key: k, rate_limit: {unit: hour, requests_per_unit: 2}}]}"
+	const shop = "{domain: shop, fixed_windows: false, descriptors: [{key: k, rate_limit: {unit: hour, requests_per_unit: 2}}]}"
 	p, _, err := file.Parse("test.yaml", []byte(rules))
 	check(t, err)
 	p, _, err = file.ParseDomains(p, map[string][]byte{"shop.yaml": []byte(shop)})
