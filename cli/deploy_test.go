@@ -228,7 +228,7 @@ func TestLinesForDockerRunStartANodeThatDecides(t *testing.T) {
 		text := regexp.MustCompile(`\\\n#?`).ReplaceAllString(nodetest.ReadFile(t, file), "")
 		var limits []string
 		for _, line := range lines.FindAllStringSubmatch(text, -1) {
-			args := strings.Fields(strings.ReplaceAll(line[1], "/etc/weir", dir))
+			args := strings.Fields(strings.NewReplacer("/etc/weir", dir, "/var/lib/weir", t.TempDir()).Replace(line[1]))
 			n, _ := open(t, func(c *daemon.Config) {
 				same(t, line[0], c.HTTP, ":8080")
 				c.HTTP, c.Admin, c.Gossip, c.RPC = "", "", "", ""

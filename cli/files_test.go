@@ -33,7 +33,7 @@ func TestCommandsReadTheirCredentialsOnce(t *testing.T) {
 	const free = "127.0.0.1:0"
 	p := nodetest.NewCredentials(t)
 	limits := writeLimits(t, "version: 1\nbuckets: {user: {limit: 1, period: month, report: true}}\nroutes: {'*': [user]}")
-	flags := []string{"--policy", limits, "--http", free, "--admin", free, "--gossip", free, "--rpc", free}
+	flags := []string{"--policy", limits, "--in-memory", "--http", free, "--admin", free, "--gossip", free, "--rpc", free}
 	n, _ := open(t, func(*daemon.Config) {}, append(flags, p.Flags(true)...)...)
 	for trust, file := range map[string]string{"--ca": "ca", "--tls-cert": "cert"} {
 		run := func(args string) (int, string) {

@@ -34,7 +34,7 @@ type serveFlags struct {
 
 	Join           []string      `help:"Gossip addresses of some nodes, as host:port. A DNS name may resolve to several." placeholder:"SEED" group:"Cluster:"`
 	JoinTimeout    time.Duration `help:"If no seed answers for this long, serve alone and keep trying." default:"10s" placeholder:"DURATION" group:"Cluster:"`
-	Expect         int           `help:"Make no decisions until the cluster has this many nodes. Use 2 for three nodes." default:"1" placeholder:"N" group:"Cluster:"`
+	Expect         *int          `help:"Make no decisions until the cluster has this many nodes; use a majority, or 1 for two nodes. Default: 2 if --join names another node, or else 1." placeholder:"N" group:"Cluster:"`
 	Cluster        string        `help:"Label of the cluster; nodes with different labels never form one cluster." default:"weir" placeholder:"LABEL" group:"Cluster:"`
 	ForwardTimeout time.Duration `help:"How long to wait for a silent node before its replica is asked; at least 1ms." default:"100ms" placeholder:"DURATION" group:"Cluster:"`
 	Replicas       int           `help:"Replicas of each partition: 0 or 1." default:"1" enum:"1,0" placeholder:"N" group:"Cluster:"`
@@ -44,16 +44,17 @@ type serveFlags struct {
 	Primary string `help:"Node that holds all counts while it is active; the same on every node." placeholder:"NAME" group:"Cluster:"`
 
 	Policy      string `help:"Policy file; weir policy init prints an example. Default: the built-in limits of a chat API." placeholder:"FILE" group:"Policy and buckets:"`
-	ForwardAuth bool   `help:"Serve /v1/forward-auth for proxies such as nginx, Caddy and Traefik." group:"Policy and buckets:"`
+	ForwardAuth bool   `help:"Serve /v1/forward-auth for proxies such as nginx, Caddy and Traefik; needs --policy." group:"Policy and buckets:"`
 	MaxBuckets  int64  `help:"Maximum number of counts, including replicas; beyond it, the policy's on_full decides. Default: what fits into half of the memory." placeholder:"N" group:"Policy and buckets:"`
-	Snapshot    string `help:"File that keeps the counts over a restart; saved regularly and at shutdown." placeholder:"FILE" group:"Policy and buckets:"`
+	Snapshot    string `help:"File that keeps counts and overrides over a restart; saved regularly and at shutdown." placeholder:"FILE" group:"Policy and buckets:"`
+	InMemory    bool   `help:"Allow overrides, and quotas of a day or more, without --snapshot. A stop of all nodes loses them." group:"Policy and buckets:"`
 
 	ForwardAuthNoToken bool `help:"Answer /v1/forward-auth without a token, although there is a --tokens-file." group:"Policy and buckets:"`
 
 	Envoy        string `help:"Answer Envoy's rate limit protocol at this address, over gRPC." placeholder:"HOST:PORT" group:"Envoy:"`
 	EnvoyConfig  string `help:"Directory with limits in the YAML of envoyproxy/ratelimit." placeholder:"DIR" group:"Envoy:"`
 	EnvoyHeaders bool   `help:"Have gateways send X-RateLimit headers and Retry-After to clients." group:"Envoy:"`
-	EnvoyNoToken bool   `help:"Answer gateways without a token, although there is a --tokens-file." group:"Envoy:"`
+	EnvoyNoToken bool   `help:"Answer gateways without a token, even beyond loopback or with a --tokens-file." group:"Envoy:"`
 
 	Webhook           string `help:"Post a notice to this URL when a count reaches a threshold of its bucket's notify." placeholder:"URL" group:"Notices:"`
 	WebhookSecretFile string `help:"File with the whsec_ secret that signs webhooks; several, one on each line, during a rotation." placeholder:"FILE" group:"Notices:"`
@@ -64,7 +65,7 @@ type serveFlags struct {
 	TLSKey     string   `name:"tls-key" help:"Key of the certificate, PEM." placeholder:"FILE" group:"Protection:"`
 	TLSCA      string   `name:"tls-ca" help:"CA certificates, PEM; turns on TLS between nodes. Each node's certificate needs the URI weir:<cluster>." placeholder:"FILE" group:"Protection:"`
 	AdminHost  []string `help:"More names that the admin port accepts in the Host header." placeholder:"HOST" group:"Protection:"`
-	Insecure   bool     `help:"Let other machines reach gossip and rpc without a secret, and admin without tokens." group:"Protection:"`
+	Insecure   bool     `help:"Let other machines reach gossip and rpc without a secret, and the other ports without tokens." group:"Protection:"`
 
 	ShowAccounts bool `help:"Show account IDs in weir top, weir why and the status page. They stay in memory for ten minutes, and out of logs and metrics." group:"Protection:"`
 
@@ -149,7 +150,7 @@ func (f *serveFlags) config(stderr io.Writer) (daemon.Config, error) {
 			Advertise:      f.Advertise,
 			Join:           f.Join,
 			JoinTimeout:    max(f.JoinTimeout, 1), // the node takes 0 for its default
-			Expect:         f.Expect,
+			Expect:         f.expected(),
 			Cluster:        f.Cluster,
 			ForwardTimeout: f.ForwardTimeout,
 			Replicas:       f.Replicas,
@@ -179,6 +180,7 @@ func (f *serveFlags) config(stderr io.Writer) (daemon.Config, error) {
 
 		ForwardAuthNoToken: f.ForwardAuthNoToken,
 		ShowAccounts:       f.ShowAccounts,
+		LacksStorage:       f.Snapshot == "" && !f.InMemory,
 	}, nil
 }
 
@@ -187,15 +189,27 @@ type listener struct{ flag, address, protection, file string }
 
 func (f *serveFlags) listeners() []listener {
 	all := []listener{
-		{"http", f.HTTP, "", ""},
+		{"http", f.HTTP, "tokens-file", f.TokensFile},
 		{"admin", f.Admin, "tokens-file", f.TokensFile},
 		{"gossip", f.Gossip, "secret-file", f.SecretFile},
 		{"rpc", f.RPC, "secret-file", f.SecretFile},
 	}
-	if f.Envoy != "" {
+	switch {
+	case f.Envoy == "":
+	case f.EnvoyNoToken:
 		all = append(all, listener{"envoy", f.Envoy, "", ""})
+	default:
+		all = append(all, listener{"envoy", f.Envoy, "tokens-file", f.TokensFile})
 	}
 	return all
+}
+
+// waiver returns the flag that lets strangers use the listener, and as little else as possible.
+func (l listener) waiver() string {
+	if l.flag == "envoy" {
+		return "envoy-no-token"
+	}
+	return "insecure"
 }
 
 // open reports whether strangers can use the listener.
@@ -227,7 +241,8 @@ func (f *serveFlags) checkAddresses() error {
 				"a single node may use --advertise localhost", a.flag, a.address)
 		}
 		if a.open() && !f.Insecure {
-			return fmt.Errorf("--%s: other machines can reach %s; protect it with --%s, or allow that with --insecure", a.flag, a.address, a.protection)
+			return fmt.Errorf("--%s: other machines can reach %s; protect it with --%s, or allow that with --%s",
+				a.flag, a.address, a.protection, a.waiver())
 		}
 	}
 	return nil
@@ -284,8 +299,8 @@ func (f *serveFlags) checkValues() error {
 		return fmt.Errorf("--primary: %.40q is not a name of 1 to %d printable bytes", f.Primary, ring.MaxName)
 	case f.JoinTimeout < 0:
 		return fmt.Errorf("--join-timeout: %s is negative", f.JoinTimeout)
-	case f.Expect < 1:
-		return fmt.Errorf("--expect: %d is below 1, and this node counts itself", f.Expect)
+	case f.expected() < 1:
+		return fmt.Errorf("--expect: %d is below 1, and this node counts itself", f.expected())
 	case f.ForwardTimeout < time.Millisecond:
 		return fmt.Errorf("--forward-timeout: %s is below 1ms", f.ForwardTimeout)
 	case f.IdleTimeout < time.Second:
@@ -298,6 +313,9 @@ func (f *serveFlags) checkValues() error {
 		return fmt.Errorf("--max-buckets: %d is negative", f.MaxBuckets)
 	case f.Envoy != "" && f.EnvoyConfig == "":
 		return errors.New("--envoy: without rules it would allow everything; name their directory with --envoy-config")
+	case f.ForwardAuth && f.Policy == "":
+		return errors.New("--forward-auth: name your limits with --policy; weir policy init prints an example, " +
+			"and weir policy show the built-in limits of a chat API")
 	case f.ForwardAuthNoToken && !f.ForwardAuth:
 		return errors.New("--forward-auth-no-token: it needs --forward-auth")
 	case isDirectory(f.Snapshot):

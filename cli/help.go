@@ -49,7 +49,7 @@ func (*commandLine) Help() string {
 
 	# Start with a policy of your own
 	weir policy init > limits.yaml
-	weir serve --policy limits.yaml
+	weir serve --policy limits.yaml --snapshot weir.state
 
 	# Check that the nodes are well
 	weir status
@@ -72,14 +72,15 @@ func (*serveFlags) Help() string {
 
 Examples:
 
-	# Run one node on this machine
-	weir serve --policy limits.yaml
+	# Try a policy on this machine
+	weir serve --policy limits.yaml --in-memory
 
-	# Keep the counts over a restart
+	# Keep counts and overrides over a restart
 	weir serve --policy limits.yaml --snapshot weir.state
 
 	# Run one of three nodes; the others differ only in --advertise
-	weir serve --policy limits.yaml --secret-file secret --expect 2 \
+	weir serve --policy limits.yaml --snapshot weir.state \
+	    --secret-file secret --tokens-file tokens \
 	    --advertise 10.0.0.1 --http :8080 --gossip :7946 --rpc :7947 \
 	    --join 10.0.0.1:7946,10.0.0.2:7946
 

@@ -33,7 +33,7 @@ func startNoticeNode(t *testing.T, stdout, stderr *os.File) *noticeNode {
 		t.Fatal(err)
 	}
 	n := &noticeNode{t: t, host: nodetest.NewLoopback(t)}
-	n.cmd = exec.Command(nodetest.Program(t), n.host.Flags(1, "--policy", path)...)
+	n.cmd = exec.Command(nodetest.Program(t), n.host.Flags(1, "--policy", path, "--in-memory")...)
 	n.cmd.Stdout = stdout
 	n.cmd.Stderr = stderr
 	if err := n.cmd.Start(); err != nil {

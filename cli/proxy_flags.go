@@ -28,7 +28,8 @@ type proxyFlags struct {
 	DrainTimeout time.Duration `help:"How long requests may go on after a signal to stop." default:"20s" placeholder:"DURATION" env:"-"`
 
 	Policy   string `help:"Policy file of a node inside this process." placeholder:"FILE" env:"-" group:"With a node of its own:"`
-	Snapshot string `help:"File that keeps the counts over a restart." placeholder:"FILE" env:"-" group:"With a node of its own:"`
+	Snapshot string `help:"File that keeps counts and overrides over a restart." placeholder:"FILE" env:"-" group:"With a node of its own:"`
+	InMemory bool   `help:"Allow overrides, and quotas of a day or more, without --snapshot. A restart loses them." env:"-" group:"With a node of its own:"`
 
 	ShowAccounts bool `help:"Show account IDs in weir top, weir why and the status page." env:"-" group:"With a node of its own:"`
 
@@ -90,6 +91,8 @@ func (f *proxyFlags) checkSource() error {
 		return errors.New("--when-away, --token-file and --ca are for --nodes; leave them out with --policy")
 	case hasCluster && f.Snapshot != "":
 		return errors.New("--snapshot: with --nodes, the cluster keeps the counts; give the flag to its nodes")
+	case hasCluster && f.InMemory:
+		return errors.New("--in-memory: with --nodes, the cluster keeps the counts; give the flag to its nodes")
 	case hasCluster && f.ShowAccounts:
 		return errors.New("--show-accounts: with --nodes, the cluster knows the accounts; give the flag to its nodes")
 	case isDirectory(f.Snapshot):

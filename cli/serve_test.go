@@ -49,8 +49,7 @@ func TestFirstLogLinesDescribeTheNode(t *testing.T) {
 			[]string{
 				"level=INFO msg=starting version=" + version + " policy=built-in hash=" + builtIn + " seeds=none on=" + noFeatures,
 				`level=WARN msg="the built-in policy has the limits of a chat API; write your own and name it with --policy"`,
-				`level=WARN msg="every machine that reaches --http may spend and clear limits; require tokens with --tokens-file" address=192.0.2.1:8080`,
-				`level=WARN msg="other machines can reach unprotected ports, as --insecure allows" addresses="--rpc 192.0.2.1:7947"`,
+				`level=WARN msg="other machines can reach unprotected ports, as --insecure allows" addresses="--http 192.0.2.1:8080, --rpc 192.0.2.1:7947"`,
 			},
 		},
 	} {

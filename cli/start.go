@@ -58,10 +58,7 @@ func (f *serveFlags) logWarnings(log *slog.Logger, policy []file.Problem) {
 	if f.usesBuiltInPolicy() && reachable(f.HTTP) {
 		log.Warn("the built-in policy has the limits of a chat API; write your own and name it with --policy")
 	}
-	if f.TokensFile == "" && reachable(f.HTTP) {
-		log.Warn("every machine that reaches --http may spend and clear limits; require tokens with --tokens-file", "address", f.HTTP)
-	}
-	if f.Envoy != "" && (f.TokensFile == "" || f.EnvoyNoToken) && reachable(f.Envoy) {
+	if f.Envoy != "" && f.EnvoyNoToken && reachable(f.Envoy) {
 		log.Warn("every machine that reaches --envoy may spend and refill its limits; let only gateways reach it, or require tokens", "address", f.Envoy)
 	}
 	if f.ForwardAuthNoToken && reachable(f.HTTP) {

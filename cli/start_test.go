@@ -83,10 +83,22 @@ func TestImpossibleStartEndsWithOneLine(t *testing.T) {
 		{"port beyond all", []string{"--http", "127.0.0.1:70000"}, `--http: "127.0.0.1:70000": the port must be a number from 0 to 65535`},
 		{"busy port", ports("--http", busy.Addr().String()), "--http: " + busy.Addr().String() + " is in use by another process"},
 		{"busy gossip port", ports("--gossip", busy.Addr().String()), "--gossip: " + busy.Addr().String() + " is in use by another process"},
-		{"foreign address", ports("--http", "192.0.2.1:0"), "--http: 192.0.2.1:0 is not an address of this machine"},
+		{"foreign address", ports("--http", "192.0.2.1:0", "--insecure"), "--http: 192.0.2.1:0 is not an address of this machine"},
 		{"foreign gossip address", ports("--gossip", "192.0.2.1:0", "--insecure"), "--gossip: 192.0.2.1:0 is not an address of this machine"},
 		{"unspecified without advertise", []string{"--http", "0.0.0.0:0"}, "a single node may use --advertise localhost"},
 		{"gossip beyond loopback", []string{"--gossip", "192.0.2.1:7946"}, "--gossip"},
+		{
+			"API beyond loopback", ports("--http", "192.0.2.1:0", "--secret-file", good),
+			"--http: other machines can reach 192.0.2.1:0; protect it with --tokens-file, or allow that with --insecure",
+		},
+		{
+			"Envoy beyond loopback", ports("--envoy", "192.0.2.1:0", "--envoy-config", "limits"),
+			"--envoy: other machines can reach 192.0.2.1:0; protect it with --tokens-file, or allow that with --envoy-no-token",
+		},
+		{
+			"forward auth without a policy", ports("--forward-auth"),
+			"--forward-auth: name your limits with --policy; weir policy init prints an example, and weir policy show the built-in limits",
+		},
 		{"rpc beyond loopback", []string{"--advertise", "192.0.2.1", "--rpc", "0.0.0.0:0"}, "--insecure"},
 		{"admin beyond loopback", []string{"--advertise", "192.0.2.1", "--admin", ":0"}, "--admin"},
 		{"admin beyond loopback with a secret only", []string{"--advertise", "192.0.2.1", "--admin", ":0", "--secret-file", good}, "--tokens-file"},

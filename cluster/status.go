@@ -76,7 +76,8 @@ const (
 // statusAnswer is the answer to every status query.
 type statusAnswer struct {
 	MemberStatus
-	Memory int64 `json:"memory,omitzero"` // in bytes
+	Memory       int64 `json:"memory,omitzero"`        // in bytes
+	LacksStorage bool  `json:"lacks_storage,omitzero"` // see [Cluster.DeclareNoStorage]
 }
 
 func (c *Cluster) answerStatus(_ context.Context, part string) (statusAnswer, error) {
@@ -88,7 +89,7 @@ func (c *Cluster) answerStatus(_ context.Context, part string) (statusAnswer, er
 	default:
 		status = c.Status() // LiveCounts locks every partition
 	}
-	return statusAnswer{status, c.Records().Memory().Own()}, nil
+	return statusAnswer{status, c.Records().Memory().Own(), c.lacksStorage}, nil
 }
 
 // StatusOfAll returns the status of each member that answers, by name. It waits for at least a second,

@@ -47,14 +47,6 @@ func snapshotRemedy(path string, err error) string {
 		return loadRemedy(path, changes.Cause, move)
 	}
 	switch {
-	case errors.Is(err, changelog.ErrNoSecret):
-		return "If this file has the counts that matter, stop all nodes, set the hash-key in their --secret-file to 32 zeroes, " +
-			"move the new nodes' empty snapshots aside, and start all again. " +
-			"But if the cluster already counts under its secret, that would lose those counts. Then keep the secret, and " + moveSnapshot
-	case errors.Is(err, changelog.ErrHashKey):
-		return "If the secret was changed or left out by mistake, restart the node with the --secret-file that it had before, " +
-			"which loses the counts and blocks made under the present hash key. " +
-			"If the cluster is meant to have the present hash key, " + moveSnapshot
 	case errors.Is(err, errBackup):
 		return "Move the file aside, restart the node so that it saves again, and run weir restore with the file"
 	case errors.Is(err, snapshot.ErrDamaged):

@@ -28,10 +28,8 @@ func TestFaultNamesFirstTheRemedyThatKeepsTheData(t *testing.T) {
 		loseThose = "move the file aside, which loses the overrides that no other node or backup has; the node then saves again"
 		otherwise = " (to keep the changes since its start, restart one node at a time, " +
 			"or on a single node run weir backup before and weir restore afterwards). Otherwise "
-		release   = "Restart the node with the release that wrote the file" + otherwise
-		disk      = "Fix the file or the disk, and restart the node" + otherwise
-		oldSecret = "If the secret was changed or left out by mistake, restart the node with the --secret-file that it had before, " +
-			"which loses the counts and blocks made under the present hash key. If the cluster is meant to have the present hash key, "
+		release = "Restart the node with the release that wrote the file" + otherwise
+		disk    = "Fix the file or the disk, and restart the node" + otherwise
 	)
 	edit := func(suffix string, change func(content []byte) []byte) func(*Config) error {
 		return func(c *Config) error {
@@ -55,13 +53,11 @@ func TestFaultNamesFirstTheRemedyThatKeepsTheData(t *testing.T) {
 		kind        faults.Kind
 		cause, want string
 	}{
-		"no secret": {
-			func(c *Config) error { c.Credentials.Secret = ""; return nil },
-			faults.Snapshot, "its keys are hashed with another hash key", snapshot + oldSecret + lose,
-		},
-		"another secret": {
-			func(c *Config) error { return os.WriteFile(c.Credentials.Secret, []byte(NewSecret()), 0o600) },
-			faults.Snapshot, "its keys are hashed with another hash key", snapshot + oldSecret + lose,
+		"damage to the mark of the hash key": {
+			edit("", func(b []byte) []byte { b[20]++; return b }),
+			faults.Snapshot, "damaged snapshot: the checksum is wrong",
+			snapshot + "If you have an intact copy of the snapshot, stop the node, put the copy there and start it" + otherwise + lose +
+				". If no other node has them, restart it after that, and run weir restore with your last backup",
 		},
 		"newer snapshot": {
 			edit("", func(b []byte) []byte { b[11] = 9; return b }),

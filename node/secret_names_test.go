@@ -40,7 +40,8 @@ routes:
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	config := Config{Policy: rules, Snapshot: filepath.Join(dir, "snapshot")}
+	config := Config{Policy: rules}
+	records := "" // each hash key has a snapshot of its own, and this file moves between them
 	config.Credentials.Secret = filepath.Join(dir, "secret")
 
 	// run starts the node, sends requests, and returns the usage of all customers and of acme.
@@ -49,11 +50,16 @@ routes:
 		if err := os.WriteFile(config.Credentials.Secret, []byte(secret), 0o600); err != nil {
 			t.Fatal(err)
 		}
+		config.Snapshot = filepath.Join(dir, hashKey)
+		if err := os.Rename(records, config.Snapshot+".records"); err != nil && records != "" {
+			t.Fatal(err)
+		}
+		records = config.Snapshot + ".records"
 		n, err := openAlone(t, config)
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer n.Close(t.Context()) // it cannot save under the wrong secret
+		defer n.Close(t.Context())
 		for range requests {
 			if _, err := n.Limiter().Decide(t.Context(), &request); err != nil {
 				t.Fatal(err)
@@ -63,9 +69,9 @@ routes:
 		return fmt.Sprint(usageOf(t, n, limiter.UsageQuery{}), usageOf(t, n, acme))
 	}
 	const want = "[app=N caller=N everybody=N org=N seat=N shop::id=N] [org=N seat=N shop::id=N]"
-	same(t, "the right secret", run("a", 3), strings.ReplaceAll(want, "N", "3"))
-	same(t, "the wrong secret", run("b", 1), strings.ReplaceAll(want, "N", "1"))
-	same(t, "the right secret again", run("a", 0), strings.ReplaceAll(want, "N", "3"))
+	same(t, "the first secret", run("a", 3), strings.ReplaceAll(want, "N", "3"))
+	same(t, "another secret", run("b", 1), strings.ReplaceAll(want, "N", "1"))
+	same(t, "the first secret again", run("a", 0), strings.ReplaceAll(want, "N", "3"))
 }
 
 // usageOf returns the sorted rows of a list, such as monthly=5.

@@ -59,8 +59,8 @@ type snapshots struct {
 	damage   string    // see checkDamage
 }
 
-// openSnapshots loads the buckets from the file. It fails if it cannot write there, or if another
-// node uses the file. It never overwrites a file that it cannot read: the node then starts
+// openSnapshots loads the buckets from the file. It fails if it cannot write there, if another
+// node uses the file, or for a reason of [Node.checkLoaded]. It never overwrites a file that it cannot read: the node then starts
 // empty, and saves nothing as long as the file is there. It adds the former windows of the file to
 // the configured policy, so it comes before the limiter.
 func (n *Node) openSnapshots() (*snapshots, error) {
@@ -75,14 +75,17 @@ func (n *Node) openSnapshots() (*snapshots, error) {
 		log:   n.log,
 	}
 	var inForce *policy.Policy
-	var since time.Time // of the first save under that policy
+	var since time.Time          // of the first save under that policy
+	var notedRecords atomic.Bool // the latest note has the recordsMark
 	note := func() string {
+		hasRecords := n.hasSavedRecords()
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if p := n.limiter.Policy(); p != inForce {
 			inForce, since = p, time.Now()
 		}
-		return inForce.EncodeWindows(time.Since(since))
+		notedRecords.Store(hasRecords)
+		return markRecords(inForce.EncodeWindows(time.Since(since)), hasRecords)
 	}
 	s.write = func() error {
 		n.cluster.Disk().KeepChangeLog(s.path) // if an unusable file has kept it from that
@@ -97,6 +100,9 @@ func (n *Node) openSnapshots() (*snapshots, error) {
 	}
 	s.changes = func() error {
 		s.checkDamage()
+		if n.hasSavedRecords() != notedRecords.Load() {
+			s.saveSoon()
+		}
 		if !s.soon.Swap(false) {
 			return n.cluster.Disk().SaveChanges()
 		}
@@ -123,6 +129,10 @@ func (n *Node) openSnapshots() (*snapshots, error) {
 	if errors.Is(err, snapshot.ErrDamaged) && isBackup(s.path) {
 		err = errBackup
 	}
+	windows, hadRecords := strings.CutSuffix(loaded.Note, recordsMark)
+	if refusal := n.checkLoaded(err, hadRecords); refusal != nil {
+		return nil, errors.Join(refusal, s.lock.Unlock())
+	}
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		s.log.Info("no snapshot yet", "file", s.path)
@@ -134,7 +144,7 @@ func (n *Node) openSnapshots() (*snapshots, error) {
 		s.fault(fmt.Sprintf("cannot use its snapshot %s (%s), and saves nothing over it. %s",
 			s.path, s.cause(err), snapshotRemedy(s.path, err)))
 	default:
-		n.config.Policy = n.config.Policy.AfterWindows(loaded.Note)
+		n.config.Policy = n.config.Policy.AfterWindows(windows)
 		s.log.Info("snapshot loaded", "file", s.path, "buckets", loaded.Words, "saved", loaded.Saved, "passed", loaded.Passed.Round(time.Millisecond).String())
 	}
 	if !s.unusable.Load() {

@@ -4,15 +4,15 @@
 #   docker build --pull -f docs/deploy/Dockerfile --build-arg VERSION="$VERSION" -t "registry.example/weir:$VERSION" .
 #   docker push "registry.example/weir:$VERSION"
 #
-# To try one node, let it listen beyond the container's loopback. It asks for no token, so publish the port only on 127.0.0.1:
+# To try one node, let it listen beyond the container's loopback. With --insecure it asks for no token, so publish the port only on 127.0.0.1:
 #
 #   docker tag "registry.example/weir:$VERSION" "weir:$VERSION"
-#   docker run -p 127.0.0.1:8080:8080 "weir:$VERSION" --http :8080 --advertise localhost
+#   docker run -p 127.0.0.1:8080:8080 "weir:$VERSION" --http :8080 --advertise localhost --insecure
 #
 # To give it your policy, mount the folder that has it. The user 65532 must be able to read both:
 #
-#   docker run -d --name weir -p 127.0.0.1:8080:8080 -v "$PWD/config:/etc/weir:ro" "weir:$VERSION" \
-#     --http :8080 --advertise localhost --policy /etc/weir/limits.yaml
+#   docker run -d --name weir -p 127.0.0.1:8080:8080 -v "$PWD/config:/etc/weir:ro" -v weir:/var/lib/weir "weir:$VERSION" \
+#     --http :8080 --advertise localhost --insecure --policy /etc/weir/limits.yaml --snapshot /var/lib/weir/snapshot
 #   docker exec weir weir status
 FROM golang:1.26 AS build
 WORKDIR /src

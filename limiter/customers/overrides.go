@@ -24,6 +24,9 @@ type (
 // ErrTooManyOverrides means that the cluster has no capacity for further overrides. Blocks still fit.
 var ErrTooManyOverrides = fmt.Errorf("a cluster holds at most %d overrides, or %d MiB of them; remove some first", records.MaxRecords, records.MaxBytes>>20)
 
+// ErrNoStorage means that no member would keep an override. An embedded node never returns it.
+var ErrNoStorage = errors.New("a stop of all nodes would lose the override; start weir with --snapshot FILE, or for a trial with --in-memory")
+
 // OverrideError says which override of a list is invalid.
 type OverrideError struct {
 	Index int
@@ -51,6 +54,9 @@ func (sv *Service) SetOverrides(ctx context.Context, by string, list ...Override
 	author := history.OriginOf(ctx)
 	author.By = by
 	batch, set, err := sv.prepareOverrides(author, list)
+	if err == nil {
+		err = sv.checkStorage(ctx, list)
+	}
 	if err != nil {
 		return OverridesSet{}, err
 	}
@@ -78,12 +84,24 @@ func (sv *Service) CheckOverrides(ctx context.Context, list ...Override) (Overri
 	}
 	batch, set, err := sv.prepareOverrides(history.Origin{}, list)
 	if err == nil {
+		err = sv.checkStorage(ctx, list)
+	}
+	if err == nil {
 		err = explainFull(sv.engine.Cluster.Records().Check(batch))
 	}
 	if err != nil {
 		return OverridesSet{}, err
 	}
 	return set, nil
+}
+
+// checkStorage refuses overrides that a stop would lose. It never refuses a block, which an operator needs at once.
+func (sv *Service) checkStorage(ctx context.Context, list []Override) error {
+	hasTerms := slices.ContainsFunc(list, func(o Override) bool { return !o.Blocked })
+	if hasTerms && sv.engine.Cluster.LacksStorage(ctx) {
+		return ErrNoStorage
+	}
+	return nil
 }
 
 func (sv *Service) writeOverrides(ctx context.Context, batch []records.Record) (cluster.Written, error) {

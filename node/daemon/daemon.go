@@ -38,16 +38,28 @@ type Config struct {
 	Metrics []prometheus.Collector // of the process's other parts, for /metrics
 
 	CheckPolicy func(*policy.Policy) error // refuses a policy at the start or at a reload; may be nil
+
+	// LacksStorage says that the operator has given neither --snapshot nor --in-memory. The node then refuses long quotas,
+	// and overrides if all other members lack storage, too.
+	LacksStorage bool
 }
 
 // Open starts a node that answers over HTTP, and in Envoy's protocol if it has an address for that.
 func Open(ctx context.Context, c Config) (*node.Node, error) {
+	if c.Policy != nil { // the node itself checks only when it has joined
+		if err := c.checkStorage(c.Policy); err != nil {
+			return nil, &node.ConfigError{Field: "policy", Err: err}
+		}
+	}
 	c.Collector = withUploader(c.Collector)
 	c.Front = func(n *node.Node) node.Front {
 		if c.ShowAccounts {
 			n.Limiter().CustomerService().ShowsAccounts.Store(true)
 		}
-		all := &fronts{queue: admission.New(), checkPolicy: c.CheckPolicy}
+		if c.LacksStorage {
+			n.Cluster().DeclareNoStorage()
+		}
+		all := &fronts{queue: admission.New(), checkPolicy: c.checkPolicy}
 		all.queue.Memory = memory.Limit()
 		if c.Primary != "" {
 			all.queue.ReadAhead()
@@ -126,12 +138,7 @@ type fronts struct {
 	checkPolicy func(*policy.Policy) error
 }
 
-func (all *fronts) CheckPolicy(p *policy.Policy) error {
-	if all.checkPolicy == nil {
-		return nil
-	}
-	return all.checkPolicy(p)
-}
+func (all *fronts) CheckPolicy(p *policy.Policy) error { return all.checkPolicy(p) }
 
 func (all *fronts) Overloaded(within time.Duration) bool { return all.queue.Overloaded(within) }
 

@@ -39,7 +39,7 @@ func checkChart(k *kubernetes) {
 	for _, file := range variants(k.t) {
 		// The longest name that Helm allows, with characters that a Service's name may not have.
 		name := "1." + strings.Repeat("x", 51)
-		k.run("helm template " + name + values + "-f " + filepath.Join(here, file) + " | kubectl create --dry-run=server --warnings-as-errors -f -")
+		k.run("helm template " + name + values + "--set existingSecret=mine -f " + filepath.Join(here, file) + " | kubectl create --dry-run=server --warnings-as-errors -f -")
 	}
 	k.checkStatusOnError(values)
 	k.checkGatewayWarning(values)
@@ -49,7 +49,7 @@ func checkChart(k *kubernetes) {
 // checkStatusOnError upgrades the kind SecurityPolicy from 1.6, which refuses statusOnError, to 1.8.
 func (k *kubernetes) checkStatusOnError(values string) {
 	file := k.write("gateway.yaml", example(k.t, "statusOnError: 503"))
-	create := "helm template a" + values + "-f " + file + " | kubectl create --dry-run=server --warnings-as-errors -f -"
+	create := "helm template a" + values + "--set existingSecret=mine -f " + file + " | kubectl create --dry-run=server --warnings-as-errors -f -"
 	if out := k.run("! " + create); !strings.Contains(out, `unknown field "spec.extAuth.statusOnError"`) {
 		k.t.Errorf("Envoy Gateway 1.6 says\n%s", out)
 	}
@@ -68,6 +68,10 @@ func (k *kubernetes) checkLifeOfRelease(values string) {
 	if secret == "" {
 		k.t.Fatal("there is no Secret")
 	}
+
+	k.refuses("helm template a"+values, "Set existingSecret to the Secret that is in use, which is a-weir if")
+	k.runWithCheck(install + "--set existingSecret=a-weir")
+	k.expect("secret/a-weir", "{.data}", secret)
 
 	out := k.runWithCheck(install + "--set size.customers=1000000")
 	k.expect("statefulset/a-weir", "{..limits.memory} {..requests.storage}", "2354Mi 1Gi")

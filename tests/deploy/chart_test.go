@@ -68,6 +68,7 @@ func TestChartRefusesValuesWithoutEffect(t *testing.T) {
 	for values, want := range map[string]string{
 		"replica=3":                           "replica",
 		"image.tag=":                          "set image.tag",
+		"existingSecret=":                     "Set existingSecret to the Secret that is in use, which is weir if",
 		"webhook.url=billing":                 "webhook",
 		"admin.from[0].podselector.a=b":       "podselector",
 		"monitoring.rules=true":               "needs monitoring.podMonitor",

@@ -57,7 +57,7 @@ func startNode(t *testing.T, policy string) *gateway {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	g.node = g.address()
-	g.start(binary, "--policy", g.write("policy.yaml", policy), "--forward-auth",
+	g.start(binary, "--policy", g.write("policy.yaml", policy), "--in-memory", "--forward-auth",
 		"--http", g.node, "--admin", "127.0.0.1:0", "--gossip", "127.0.0.1:0", "--rpc", "127.0.0.1:0")
 	g.eventually("the node is ready", func() bool { return answersOK("http://" + g.node + "/readyz") })
 	return g

@@ -15,13 +15,14 @@ import (
 	"sigs.k8s.io/kustomize/api/resource"
 )
 
-// helm runs a command of Helm with the values that the chart requires, and returns its output.
+// helm runs a command of Helm with the values that the chart requires without a cluster, and returns its output.
 func helm(t *testing.T, args ...string) (string, error) {
 	t.Helper()
 	if _, err := exec.LookPath("helm"); err != nil {
 		t.Skip(err)
 	}
 	required := []string{"--set", "image.repository=registry.example/weir", "--set-file", "policy=kubernetes/policy.yaml"}
+	required = append(required, values(t, "existingSecret: weir")) // later files and all flags override it
 	c := exec.Command("helm", slices.Concat(args[:1], required, args[1:])...)
 	c.Env = append(os.Environ(), "KUBECONFIG="+os.DevNull)
 	var stderr bytes.Buffer

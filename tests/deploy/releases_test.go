@@ -35,7 +35,7 @@ func TestChartKeepsKeysOfRelease(t *testing.T) {
 
 func TestValuesOfReleaseKeepTheirEffect(t *testing.T) {
 	for _, file := range releasedValues(t) {
-		got := summarize(t, "-f", releasedDefaults, "-f", file)
+		got := summarize(t, "-f", releasedDefaults, "-f", file, "--set=existingSecret=weir")
 		summary := strings.TrimSuffix(file, ".yaml") + ".txt"
 		if *record {
 			if err := os.WriteFile(summary, []byte(strings.Join(got, "\n")+"\n"), 0o600); err != nil {
@@ -43,6 +43,9 @@ func TestValuesOfReleaseKeepTheirEffect(t *testing.T) {
 			}
 		}
 		for line := range strings.Lines(string(readFile(t, summary))) {
+			if strings.HasPrefix(line, "Secret ") { // only a rendering that sees the cluster generates it
+				continue
+			}
 			if !slices.Contains(got, strings.TrimSpace(line)) {
 				t.Errorf("%s no longer gives %s", filepath.Base(file), line)
 			}

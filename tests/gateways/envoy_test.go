@@ -67,7 +67,7 @@ func startEnvoy(t *testing.T, nodes int, flags []string, edits ...[2]string) *en
 }
 
 func (e *envoy) startNode(host int) {
-	flags := slices.Concat(e.net.Flags(host, "--envoy", e.net.At(host, 8082)), e.flags)
+	flags := slices.Concat(e.net.Flags(host, "--envoy", e.net.At(host, 8082), "--expect", "1"), e.flags)
 	for other := range e.nodes {
 		flags = append(flags, "--join", e.net.At(other, 7946))
 	}

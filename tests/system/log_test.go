@@ -15,7 +15,7 @@ func TestLogsNameNodeThatHung(t *testing.T) {
 	seeds := l.At(1, 7946) + "," + l.At(2, 7946) + "," + l.At(3, 7946)
 	var nodes []*nodetest.Process
 	for i, name := range []string{"weir-1", "weir-2", "weir-3"} {
-		n := nodetest.Run(t, nil, l.Flags(i+1, "--name", name, "--join", seeds)...)
+		n := nodetest.Run(t, nil, l.Flags(i+1, "--name", name, "--join", seeds, "--expect", "1")...)
 		n.AwaitReady()
 		nodes = append(nodes, n)
 	}

@@ -139,11 +139,19 @@ func (m machines) expectAll(what string, nodes ...int) {
 
 const (
 	loseSnapshot = "move the file aside, which loses the counts and blocks that no other node or backup has; the node then saves again"
-	beforeSecret = " (it was written without a secret), and saves nothing over it. " +
-		"If this file has the counts that matter, stop all nodes, " +
-		"set the hash-key in their --secret-file to 32 zeroes, move the new nodes' empty snapshots aside, and start all again. " +
-		"But if the cluster already counts under its secret, that would lose those counts. Then keep the secret, and " + loseSnapshot
+	beforeSecret = ", because it was written without a secret. " +
+		"To keep its counts, set the hash-key in the --secret-file of all nodes to 32 zeroes. " +
+		"But if the cluster already counts under its secret, keep that, and move the file aside"
 )
+
+// expectRefusalOfSecret starts a member whose snapshot was written without a secret.
+func (m machines) expectRefusalOfSecret(i int) {
+	m.T.Helper()
+	d := m.Launch(i, "--secret-file", m.secret(), "--snapshot", m.snapshot(i))
+	if status := d.Wait(); status != 2 || !strings.Contains(d.Stderr.String(), "weir: --snapshot: cannot use "+m.snapshot(i)+beforeSecret) {
+		m.T.Fatalf("the node exits with %d, want 2 and the remedy", status)
+	}
+}
 
 func TestNodeWithoutASecretGrowsIntoThree(t *testing.T) {
 	m := newMachines(t)
@@ -153,19 +161,17 @@ func TestNodeWithoutASecretGrowsIntoThree(t *testing.T) {
 	m.command(1, "backup", backup)
 	m.Leave(1)
 
-	m.startMembers(1, 2, 3)
-	same(t, "the fault", m.faults(1)["snapshot"], "cannot use its snapshot DIR/snapshot1"+beforeSecret)
-	_, refusal, _ := strings.Cut(m.command(1, "restore", backup), "the backup ")
+	m.startMembers(2, 3)
+	m.expectRefusalOfSecret(1)
+	_, refusal, _ := strings.Cut(m.command(2, "restore", backup), "the backup ")
 	same(t, "a restore", refusal, "was written without a secret. "+
 		"Restore it into a new cluster whose --secret-file has a hash-key of 32 zeroes. "+
 		"Do not change the hash-key of a cluster whose counts matter, because it would lose them; nothing has changed\n")
-	m.stop(1, 2, 3)
+	m.stop(2, 3)
 
 	hashKey := regexp.MustCompile(`hash-key: .*`)
 	m.writeSecret(hashKey.ReplaceAllString(nodetest.ReadFile(t, m.secret()), "hash-key: "+strings.Repeat("0", 32)))
-	m.moveAside(2)
-	m.moveAside(3)
-	m.startMembers(2, 3) // without their snapshots, they do not know that they should await the first node
+	m.startMembers(2, 3) // their empty snapshots are replaced, so they do not know that they should await the first node
 	m.AwaitAgreement(2, 2, 3)
 	m.startMembers(1)
 	m.AwaitAgreement(3, 1, 2, 3)
@@ -179,16 +185,15 @@ func TestNodeWithoutASecretGrowsIntoThree(t *testing.T) {
 func TestMachineThatRanWithoutASecretJoinsACluster(t *testing.T) {
 	m := newMachines(t)
 	m.startAlone(3)
+	m.command(3, "block", "--account", "nobody", "--for", "1h")
 	m.Leave(3)
 	m.startMembers(1, 2)
 	m.AwaitAgreement(2, 1, 2)
 	m.fill(1)
 
-	m.startMembers(3)
-	same(t, "the fault", m.faults(3)["snapshot"], "cannot use its snapshot DIR/snapshot3"+beforeSecret)
-	m.AwaitAgreement(3, 1, 2, 3)
+	m.expectRefusalOfSecret(3)
+	m.expectAll("beside the node that does not start", 1, 2)
 	m.moveAside(3)
-	m.Leave(3) // its status says that it has saved
 	m.startMembers(3)
 	m.AwaitAgreement(3, 1, 2, 3)
 	m.awaitNoFaults(3)

@@ -93,3 +93,23 @@ func (l *ledger) counters(name string) *counters {
 	}
 	panic("no counters called " + name)
 }
+
+// overrideWithoutStorage upgrades two nodes that have no --snapshot. The release does not say whether it has one, so
+// overrides are refused only after the last upgrade.
+func overrideWithoutStorage(t *testing.T, old, current version) {
+	f := newFleet(t, 0)
+	set := func() int {
+		body := strings.NewReader(`{"account": "ann", "limits": {"item::id": 30}}`)
+		status, _ := nodetest.ReadAnswer(f.Send(http.MethodPost, f.Net.At(2, 8081)+"/v1/overrides", body))
+		return status
+	}
+	f.Binary = old.binary
+	f.Start(1)
+	f.Binary = current.binary
+	f.Start(2, "--in-memory=false")
+	f.AwaitAgreement(2, 1, 2)
+	same(t, "beside the release", set(), http.StatusOK)
+	f.Leave(1)
+	f.Start(1, "--in-memory=false")
+	nodetest.Eventually(t, "the override is refused", func() bool { return set() == http.StatusBadRequest })
+}

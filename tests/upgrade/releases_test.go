@@ -35,6 +35,7 @@ func TestReleasesKeepWorking(t *testing.T) {
 	run("refunds across versions", func(t *testing.T) { refundInMixedCluster(t, old, current) })
 	run("counts and records in a mixed cluster", func(t *testing.T) { mixWithRecords(t, old, current) })
 	run("overrides through going back", func(t *testing.T) { goBackWithOverrides(t, old, current) })
+	run("overrides without storage", func(t *testing.T) { overrideWithoutStorage(t, old, current) })
 	run("blocks and backups in a mixed cluster", func(t *testing.T) { backUpMixedCluster(t, old, current) })
 	run("answers about blocks, history and previews", func(t *testing.T) { compareSupportAnswers(t, old, current) })
 	run("the proxy's snapshot", func(t *testing.T) { switchProxies(t, old, current) })
@@ -67,7 +68,7 @@ func distantDay() int { return time.Now().AddDate(0, 0, 14).Day() }
 func (v version) runCommandsOf(t *testing.T, release version) {
 	policy := tempFile(t, "policy.yaml", nodetest.ReadFile(t, release.testdata(".yaml")))
 	net := nodetest.NewLoopback(t)
-	nodetest.Run(t, nil, net.Flags(1, "--policy", policy)...).AwaitReady()
+	nodetest.Run(t, nil, net.Flags(1, "--policy", policy, "--in-memory")...).AwaitReady()
 	env := []string{"WEIR_HTTP=" + net.At(1, 8080), "WEIR_ADMIN=" + net.At(1, 8081), "weir=" + v.binary, "policy=" + policy}
 	env = append(env, fmt.Sprint("billing_day=", distantDay()))
 	script := nodetest.RunLine(t, env, "bash", "-exo", "pipefail", release.testdata(".bash"))

@@ -57,7 +57,7 @@ class Node:
 
     def __init__(self, binary: str, *flags: str, policy: Path = HERE / "policy.yaml", ip: str = "127.0.0.1") -> None:
         needs_address(ip)
-        self._command = [binary, "serve", f"--policy={policy}", "--log-level=error", *flags]
+        self._command = [binary, "serve", f"--policy={policy}", "--in-memory", "--log-level=error", *flags]
         self.addresses = dict.fromkeys(("http", "admin", "gossip", "rpc"), f"{ip}:0")
 
     def __enter__(self) -> "Node":

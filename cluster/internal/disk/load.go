@@ -45,9 +45,13 @@ type stored struct {
 // before the cluster opens. Of a damaged change log it loads the intact part, and keeps a copy in path.changes.damaged.
 //
 // After an error nothing is loaded. Unless the error is that there is no file, partitions of which no other node
-// has a copy then count as lost.
+// has a copy then count as lost. Files of another hash key that have no counts and no blocks are removed, and the error
+// is then that there is no file.
 func (d *Disk) Load(path string) (snapshot.Info, error) {
 	info, err := d.loadFiles(path)
+	if mark, ok := errors.AsType[changelog.HashKeyError](err); ok {
+		err = d.removeIfEmpty(path, mark, err)
+	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		d.node.Resume(nil, d.unusedFor(path))
 	}

@@ -20,7 +20,8 @@ replicas: 3
 # while the Services exist. Volumes do not grow when you set this.
 primary: false
 
-# The name of your own Secret. Without it, the first installation generates one. It has these keys:
+# The name of your own Secret. Without it, the first installation generates one, except under Argo CD or helm template.
+# It has these keys:
 #   secret          the output of "weir secret new"; required
 #   tokens          the tokens file; required
 #   decide-token    a token of that role alone, for its clients and "helm test"

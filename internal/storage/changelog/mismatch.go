@@ -5,7 +5,7 @@ import "errors"
 // This file has the errors for a file that may be intact, but was written under another secret or by another release.
 // Callers choose their advice by them.
 
-// The errors of [HashKeyError].
+// The causes of a [HashKeyError].
 var (
 	ErrNoSecret = errors.New("it was written without a secret")
 	ErrHashKey  = errors.New("its keys are hashed with another hash key")
@@ -14,8 +14,13 @@ var (
 // zeroKeyMark is policy.Keys.Mark of the hash key of zeroes, which a node without a secret has.
 const zeroKeyMark = 0x8940c1d68d603bc2
 
-// HashKeyError returns the error for a file whose hash key has this mark, and is not the node's.
-func HashKeyError(mark uint64) error {
+// HashKeyError is the error for a file whose hash key has this mark, and is not the node's.
+type HashKeyError uint64
+
+func (mark HashKeyError) Error() string { return mark.Unwrap().Error() }
+
+// Unwrap returns [ErrNoSecret] or [ErrHashKey].
+func (mark HashKeyError) Unwrap() error {
 	if mark == zeroKeyMark {
 		return ErrNoSecret
 	}

@@ -94,7 +94,11 @@ func (f *Fleet) Launch(node int, more ...string) *nodetest.Process {
 		timeout = "60s" // the seeds are running
 	}
 	flags := []string{"--join", f.Net.At(1, 7946) + "," + f.Net.At(2, 7946) + "," + f.Net.At(3, 7946), "--join-timeout", timeout}
+	flags = append(flags, "--expect", "1") // the nodes start one after another
 	binary := cmp.Or(f.Binary, nodetest.Program(f.T))
+	if binary == nodetest.Program(f.T) { // release 0.21 lacks the flag
+		flags = append(flags, "--in-memory")
+	}
 	return nodetest.RunLine(f.T, nil, slices.Concat(f.Where(node), []string{binary}, f.Net.Flags(node, flags...), f.Args, more)...)
 }
 

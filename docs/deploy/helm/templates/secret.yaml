@@ -3,6 +3,9 @@ The Secret is a hook, and so no part of the release: no upgrade, rollback or uni
 */}}
 {{- $name := include "weir.name" . }}
 {{- if not (or .Values.existingSecret (lookup "v1" "Secret" .Release.Namespace $name)) }}
+{{- if not (lookup "v1" "Secret" .Release.Namespace "") }}{{/* a cluster answers with a list, even an empty one */}}
+  {{- fail (printf "this rendering does not see the cluster, as under Argo CD or helm template, so each one would have new keys. Set existingSecret to the Secret that is in use, which is %s if the chart has generated it. For a new installation, create one as values.yaml says" $name) }}
+{{- end }}
 {{- if lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "state-%s-0" $name) }}
   {{- fail (printf "the volumes of %s exist, but their Secret does not; restore it, set existingSecret, or delete the volumes to start empty" $name) }}
 {{- end }}

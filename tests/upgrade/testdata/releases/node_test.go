@@ -32,7 +32,7 @@ func startNode(rules string) (address string, stop func()) {
 	}
 	must(os.WriteFile("policy.yaml", []byte(rules), 0o600))
 	const free = "127.0.0.1:0"
-	node := exec.Command(*binary, "--policy", "policy.yaml", "--http", free, "--admin", free, "--gossip", free, "--rpc", free)
+	node := exec.Command(*binary, "--policy", "policy.yaml", "--in-memory", "--http", free, "--admin", free, "--gossip", free, "--rpc", free)
 	stdout, err := node.StdoutPipe()
 	must(err)
 	must(node.Start())

@@ -1,0 +1,55 @@
+package disk
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+
+	"weir/cluster/internal/merge"
+	"weir/internal/records/blocks"
+	"weir/internal/storage/changelog"
+	"weir/leaky"
+)
+
+// removeIfEmpty handles the files of another hash key. It returns fs.ErrNotExist if they had nothing to lose, and are
+// gone. If the snapshot is not intact, it returns the reason, because damage can also change the mark. Otherwise it
+// returns mismatch.
+func (d *Disk) removeIfEmpty(path string, mark changelog.HashKeyError, mismatch error) error {
+	origin := d.local.Origin
+	origin.HashKey = uint64(mark)
+	s := stored{now: d.local.LoadingClock()}
+	trailer, err := s.checkSnapshot(path, origin)
+	if err != nil {
+		return fmt.Errorf("cluster: %w", err)
+	}
+	if !s.isEmpty(path, trailer) {
+		return mismatch
+	}
+	for _, name := range []string{changeLogOf(path), path} { // in this order, a crash leaves no changes of that key behind
+		if err := os.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return fmt.Errorf("cluster: %w", err)
+		}
+	}
+	return fs.ErrNotExist
+}
+
+// isEmpty reports whether a checked snapshot and its change log are known to have no live count and no block.
+func (s *stored) isEmpty(path string, trailer []merge.Record) bool {
+	hasCounts := slices.Max(s.words) > 0
+	s.visit = func(r *merge.Record) {
+		isLive := func(w merge.Word) bool { return !leaky.Expired(w.Word, s.now.Deciding) }
+		decidedAlone := r.Alone && r.Lineage.Words() > 0
+		hasCounts = hasCounts || decidedAlone || slices.ContainsFunc(r.Words, isLive)
+	}
+	for i := range trailer {
+		s.visit(&trailer[i])
+	}
+	if _, err := changelog.Read(changeLogOf(path), s.id, s.addFrame); err != nil || s.gaps > 0 {
+		return false
+	}
+	blocked, _, err := s.parseText()
+	hasBlocks := slices.ContainsFunc(blocked, func(e blocks.Entry) bool { return e.Until > s.now.Deciding })
+	return err == nil && !hasCounts && !hasBlocks
+}
