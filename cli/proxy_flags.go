@@ -22,7 +22,7 @@ type proxyFlags struct {
 	Listen      string   `help:"Address for visitors, or for the proxy in front. A socket from systemd replaces it." default:"127.0.0.1:8000" placeholder:"HOST:PORT" env:"-"`
 	To          string   `help:"The application: http://HOST:PORT, https://, h2c:// or unix:///PATH. Required." placeholder:"URL" env:"-"`
 	TrustedHops *int     `help:"How many addresses your own proxies append to X-Forwarded-For; 0 if visitors connect directly. Required." placeholder:"N" env:"-"`
-	Header      []string `help:"Take a field from a header: ip, account, flags, key or params.NAME, which replaces a param of the path. Repeatable." placeholder:"FIELD=HEADER" env:"-"`
+	Header      []string `help:"Take a field from a header: ip, account, flags, scopes, key or params.NAME, which replaces a param of the path. Repeatable." placeholder:"FIELD=HEADER" env:"-"`
 	Admin       string   `help:"Serve /healthz, /readyz and /metrics. With --policy it is the node's admin port: on loopback, and 127.0.0.1:8081 if not given." placeholder:"HOST:PORT" env:"-"`
 
 	DrainTimeout time.Duration `help:"How long requests may go on after a signal to stop." default:"20s" placeholder:"DURATION" env:"-"`

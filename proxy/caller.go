@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -23,7 +24,9 @@ const (
 	maxFlags   = 8 << 10 // a list of groups may be long
 )
 
-// Headers has the header of each field of a request to weir: ip, account, flags, key or params.NAME.
+const maxLoggedName = 100
+
+// Headers has the header of each field of a request to weir: ip, account, flags, scopes, key or params.NAME.
 type Headers map[string]string
 
 // ParseHeaders reads pairs such as key=Authorization.
@@ -57,8 +60,8 @@ func checkField(field string, trustedHops int) error {
 	switch {
 	case field == "key", isParam && param != "":
 		return nil
-	case field != "ip" && field != "account" && field != "flags":
-		return fmt.Errorf("unknown field %q; use ip, account, flags, key or params.NAME", field)
+	case !slices.Contains([]string{"ip", "account", "flags", "scopes"}, field):
+		return fmt.Errorf("unknown field %q; use ip, account, flags, scopes, key or params.NAME", field)
 	case trustedHops == 0:
 		return fmt.Errorf("%s: with --trusted-hops 0, visitors could write anything there; for an API key, use --header key=NAME", field)
 	}
@@ -111,14 +114,13 @@ func (p *Proxy) describe(r *http.Request, to *weir.Request) (limited bool) {
 	} else if r.Header["X-Forwarded-For"] != nil && isNearby(to.Caller.IP) {
 		p.warnings.log("a proxy seems to be in front, so all its visitors share one count; give --trusted-hops 1", "peer", r.RemoteAddr)
 	}
+	to.Caller.Flags = p.plansOf(r.Header)
 	for field, name := range p.config.Headers {
 		value := r.Header.Get(name)
 		switch field {
-		case "ip":
+		case "ip", "flags", "scopes":
 		case "account":
 			to.Caller.Account = value
-		case "flags":
-			to.Caller.Flags = p.flagsOf(value)
 		case "key": // nobody has verified it, so it is no account: each invented one would get a fresh limit
 			to.Params["key"] = keyOf(value, to.Caller.IP)
 		default:
@@ -128,18 +130,37 @@ func (p *Proxy) describe(r *http.Request, to *weir.Request) (limited bool) {
 	return true
 }
 
-// flagsOf returns the plans in a header. A long list loses whole names, because the start of one may name another plan.
-func (p *Proxy) flagsOf(list string) []string {
-	end := len(list)
-	if end > maxFlags {
-		end = strings.LastIndexAny(list[:maxFlags+1], ", \t") + 1
+// plansOf returns the plans in the headers of flags and scopes. Only commas separate flags: a visitor may be in a group such as
+// "Printer Admins", which is not the plan Admins.
+func (p *Proxy) plansOf(sent http.Header) []string {
+	var plans []string
+	for name := range strings.SplitSeq(p.listIn(sent, "flags", ","), ",") {
+		switch name = strings.Trim(name, " \t"); {
+		case strings.ContainsFunc(name, unicode.IsSpace):
+			p.warnings.log("the header of --header flags has a name with a space, which is no plan and is ignored; "+
+				"let your proxy send only plans, or for OAuth use --header scopes", "name", name[:min(len(name), maxLoggedName)])
+		case name != "":
+			plans = append(plans, name)
+		}
 	}
-	flags := splitList(list[:end])
-	if len(list) > maxFlags || len(flags) > fastjson.MaxStrings {
-		p.warnings.log("the header of --header flags has more than 8 KB or 1,024 names, so its last ones are ignored; "+
-			"let your proxy send only plans", "bytes", len(list))
+	plans = append(plans, splitList(p.listIn(sent, "scopes", ", \t"))...)
+	if len(plans) > fastjson.MaxStrings {
+		p.warnings.log(tooManyPlans, "names", len(plans))
 	}
-	return flags[:min(len(flags), fastjson.MaxStrings)]
+	return plans[:min(len(plans), fastjson.MaxStrings)]
+}
+
+const tooManyPlans = "the header of --header flags or scopes has more than 8 KB or 1,024 names, so its last ones are ignored; " +
+	"let your proxy send only plans"
+
+// listIn returns the header of a field. A long list loses whole names, because the start of one may name another plan.
+func (p *Proxy) listIn(sent http.Header, field, separators string) string {
+	list := sent.Get(p.config.Headers[field])
+	if len(list) <= maxFlags {
+		return list
+	}
+	p.warnings.log(tooManyPlans, "bytes", len(list))
+	return list[:strings.LastIndexAny(list[:maxFlags+1], separators)+1]
 }
 
 // WarnsOfProxies turns off the warning of Limit about a proxy in front, whose remedy is for programs. describe has its own.

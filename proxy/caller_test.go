@@ -141,6 +141,34 @@ func TestPeersOfAUnixSocketCountAsLoopback(t *testing.T) {
 	same(t, "remaining", s.remaining(), 1)
 }
 
+func TestOnlyCommasSeparatePlansButSpacesSeparateScopes(t *testing.T) {
+	t.Parallel()
+	const policy = `{version: 1, buckets: {all: {limit: 1, window: 1h, flags: {Admins: 2}}}, routes: {"*": [all]},
+  response: {headers: always}}`
+	const remedy = "let your proxy send only plans, or for OAuth use --header scopes"
+	for _, c := range []struct{ fields, list, limit, remedy string }{
+		{"flags", "Printer Admins", "1", remedy},
+		{"flags", "Printer\tAdmins", "1", remedy},
+		{"flags", "Printer Admins, Admins", "2", remedy},
+		{"flags", "Printer ,, Admins", "2", ""},
+		{"flags", strings.Repeat("x", 8180) + ",Admins Junior", "1", "let your proxy send only plans"},
+		{"scopes", "read Admins", "2", ""},
+		{"scopes", "read,Admins", "2", ""},
+		{"scopes", "read", "1", ""},
+		{"flags scopes", "read Admins", "2", remedy},
+	} {
+		pairs := []string{"account=X-User"}
+		for field := range strings.FieldsSeq(c.fields) {
+			pairs = append(pairs, field+"=X-Groups")
+		}
+		s := startSite(t, policy, serve(t, ok), behindProxy, withHeaders(t, pairs...))
+		resp, _ := s.open("GET /", "X-Forwarded-For: 192.0.2.1", "X-User: ann", "X-Groups: "+c.list).answer()
+		name := fmt.Sprintf("%s=%.30s", c.fields, c.list)
+		same(t, name, resp.Header.Get("X-Ratelimit-Limit"), c.limit)
+		same(t, name+", the warning", s.remedies(), c.remedy)
+	}
+}
+
 func TestLongListOfPlansLosesOnlyWholeNames(t *testing.T) {
 	t.Parallel()
 	const policy = `{version: 1, buckets: {all: {limit: 1, window: 1h, flags: {Pro: 2}}}, routes: {"*": [all]}, response: {headers: always}}`
