@@ -55,6 +55,17 @@ func TestListedStatusesAreRefunded(t *testing.T) {
 	}
 }
 
+func TestDenialThatRefundsHasNoneOfWeirsHeaders(t *testing.T) {
+	t.Parallel()
+	const policy = `{version: 1, buckets: {all: {limit: 9, period: month, refund_on: [401, 5xx]}}, routes: {"*": [all]},
+  response: {headers: always}}`
+	s := startSite(t, policy, serve(t, statusOfPath))
+	for status, want := range map[int]string{200: "9", 401: "", 404: "9", 503: "9"} {
+		resp, _ := s.open(fmt.Sprint("GET /", status)).answer()
+		same(t, fmt.Sprint("the limit in a ", status), resp.Header.Get("X-Ratelimit-Limit"), want)
+	}
+}
+
 func TestApplicationRefundsWithAHeader(t *testing.T) {
 	t.Parallel()
 	s := startSite(t, refunding("handler"), serve(t, func(w http.ResponseWriter, r *http.Request) {

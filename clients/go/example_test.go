@@ -106,18 +106,29 @@ routes: {GET /users/@me: [me]}`)
 	// 429 false
 }
 
-// Find the address of a client if one proxy is in front of the API.
+// Count by the visitor's address if one proxy is in front of the API.
 func ExampleOptions_proxy() {
-	behindOneProxy := func(r *http.Request) weir.Caller {
-		hops := strings.Split(strings.Join(r.Header.Values("X-Forwarded-For"), ","), ",")
-		return weir.Caller{IP: strings.TrimSpace(hops[len(hops)-1])}
+	node, stop := startNode(`{version: 1, buckets: {all: {limit: 1, window: 1h}}, routes: {"*": [all]}}`)
+	defer stop()
+	limits, err := weir.New(weir.Config{Nodes: []string{node}, WhenAway: weir.Open, Timeout: time.Minute})
+	if err != nil {
+		log.Fatal(err)
 	}
+	defer limits.Close()
+	handler := http.NotFoundHandler()
 
-	r := httptest.NewRequest("GET", "/", nil)
-	r.Header.Add("X-Forwarded-For", "198.51.100.1") // written by the client
-	r.Header.Add("X-Forwarded-For", "203.0.113.7")  // appended by the proxy
-	fmt.Println(behindOneProxy(r).IP)
-	// Output: 203.0.113.7
+	api := limits.Limit(handler, weir.Options{TrustedHops: 1})
+
+	for _, visitors := range []string{"203.0.113.7", "203.0.113.8", "198.51.100.1, 203.0.113.7"} { // the last has forged an address
+		w, r := httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil)
+		r.Header.Set("X-Forwarded-For", visitors)
+		api.ServeHTTP(w, r)
+		fmt.Println(w.Code)
+	}
+	// Output:
+	// 404
+	// 404
+	// 429
 }
 
 func ExampleClient_Decide() {

@@ -28,7 +28,8 @@ func (c *Client) warnOfProxy(caller *Caller, h http.Header) {
 	if !c.warnedOfProxy.Swap(true) {
 		c.log.Warn("a forwarded request counts by a private address, so all visitors may share one count; "+
 			"this matters only if a limit counts by address; "+
-			"if a proxy is in front, let it append to X-Forwarded-For, and set the IP in Options.Caller; see docs/addresses.md",
+			"if a proxy is in front, let it append to X-Forwarded-For, "+
+			"and set Options.TrustedHops, or else the IP in Options.Caller; see docs/addresses.md",
 			"ip", caller.IP)
 	}
 }

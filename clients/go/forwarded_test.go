@@ -25,7 +25,7 @@ func TestLimitWarnsOnceOfAProxy(t *testing.T) {
 		t.Fatal(err)
 	}
 	const remedy = "; this matters only if a limit counts by address" +
-		"; if a proxy is in front, let it append to X-Forwarded-For, and set the IP in Options.Caller"
+		"; if a proxy is in front, let it append to X-Forwarded-For, and set Options.TrustedHops, or else the IP in Options.Caller"
 	for _, c := range file.Cases {
 		t.Run(c.Name, func(t *testing.T) {
 			simulate(t, func(t *testing.T, w *world) {
@@ -45,6 +45,39 @@ func TestLimitWarnsOnceOfAProxy(t *testing.T) {
 					same(t, "warnings", strings.Count(w.log.String(), remedy), want)
 				}
 			})
+		})
+	}
+}
+
+func TestTrustedHopsChooseTheVisitorsAddress(t *testing.T) {
+	const connection = "192.0.2.1" // of httptest
+	for _, c := range []struct {
+		hops             int
+		lines, own, want string
+	}{
+		{0, "203.0.113.7", "", connection},
+		{-1, "203.0.113.7", "", connection},
+		{1, "203.0.113.7", "", "203.0.113.7"},
+		{1, "198.51.100.1, 203.0.113.7", "", "203.0.113.7"},
+		{1, "198.51.100.1|203.0.113.7:4711", "", "203.0.113.7"},
+		{2, `"forged,198.51.100.1,[2001:db8::7]:443|10.0.0.1`, "", "2001:db8::7"},
+		{2, "203.0.113.7", "", connection},
+		{1, "198.51.100.1, unknown", "", connection},
+		{1, "198.51.100.1,", "", connection},
+		{1, "", "", connection},
+		{1, "203.0.113.7", "198.51.100.9", "198.51.100.9"},
+	} {
+		simulate(t, func(t *testing.T, w *world) {
+			var got string
+			w.serve("a", answerEach(func(text string) string {
+				got = decode[Request](t, []byte(text)).Caller.IP
+				return allowedJSON
+			}))
+			r := httptest.NewRequest("GET", "/", nil)
+			r.Header["X-Forwarded-For"] = strings.Split(c.lines, "|")
+			options := Options{TrustedHops: c.hops, Caller: func(*http.Request) Caller { return Caller{IP: c.own} }}
+			serve(w.client(Config{}, "a").Limit(http.NotFoundHandler(), options), r)
+			same(t, c.lines, got, c.want)
 		})
 	}
 }

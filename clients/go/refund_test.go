@@ -117,3 +117,27 @@ func TestLostRefundIsLoggedAndNotRepeated(t *testing.T) {
 		same(t, "warnings", strings.Count(w.logged(), "a refund has failed"), 1)
 	})
 }
+
+func TestDenialThatRefundsKeepsOnlyTheHandlersHeaders(t *testing.T) {
+	answer := strings.Replace(refundableJSON, `"headers":{}`, `"headers":{"X-Left":"0","x-plan":"pro"}`, 1)
+	for _, c := range []struct {
+		status    int
+		own, want string
+	}{
+		{401, "", "map[]"}, {429, "0", "map[X-Left:[0]]"},
+		{200, "", "map[X-Left:[0] X-Plan:[pro]]"}, {500, "", "map[X-Left:[0] X-Plan:[pro]]"},
+	} {
+		simulate(t, func(t *testing.T, w *world) {
+			w.serve("a", answerEach(func(string) string { return answer }))
+			handler := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+				if c.own != "" {
+					w.Header().Set("X-Left", c.own)
+				}
+				w.WriteHeader(c.status)
+			})
+			recorder := httptest.NewRecorder()
+			w.client(Config{}, "a").Limit(handler, Options{}).ServeHTTP(recorder, httptest.NewRequest("GET", "/", nil))
+			same(t, fmt.Sprint(c.status), fmt.Sprint(recorder.Result().Header), c.want)
+		})
+	}
+}

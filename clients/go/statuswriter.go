@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"maps"
 	"net"
 	"net/http"
 	"reflect"
@@ -17,6 +18,8 @@ type statusWriter struct {
 	http.ResponseWriter
 	permit *Permit
 	isGRPC bool // so a 200 may be a failure
+
+	limits http.Header // weir's headers, with the very slices that it has put into the response
 
 	status      int  // the first one; 0 until then
 	isBuffered  bool // by http.TimeoutHandler, so the status is open until the handler ends
@@ -31,6 +34,7 @@ func (m *middleware) serveWithRefund(w http.ResponseWriter, r *http.Request, p *
 		isGRPC:     slices.ContainsFunc(r.Header["Content-Type"], failsWith200),
 		isBuffered: wraps(w, "*http.timeoutWriter"),
 	}
+	watched.setHeaders()
 	panicked := true
 	defer func() {
 		p.refund.endHandler()
@@ -38,6 +42,24 @@ func (m *middleware) serveWithRefund(w http.ResponseWriter, r *http.Request, p *
 	}()
 	m.serve(watched, r, p)
 	panicked = false
+}
+
+// setHeaders gives the response the headers of the decision.
+func (w *statusWriter) setHeaders() {
+	w.limits = make(http.Header, len(w.permit.decision.Headers))
+	for name, value := range w.permit.decision.Headers {
+		w.limits.Set(name, value)
+	}
+	maps.Copy(w.Header(), w.limits)
+}
+
+// hideHeaders removes them again. It keeps any that the handler or an inner limit has set, even to the same value.
+func (w *statusWriter) hideHeaders() {
+	for name, own := range w.limits {
+		if sent := w.Header()[name]; len(sent) > 0 && &sent[0] == &own[0] {
+			delete(w.Header(), name)
+		}
+	}
 }
 
 // end settles what the handler has left open.
@@ -138,6 +160,9 @@ func statusOfGin(w http.ResponseWriter) (status int, ok bool) {
 func (w *statusWriter) settle(status int) {
 	if w.status == 0 {
 		w.status = status
+		if w.permit.decision.refundsDenial(status) {
+			w.hideHeaders()
+		}
 	}
 	refund := w.permit.refund
 	switch {

@@ -6,6 +6,7 @@ import jakarta.servlet.http.HttpServletResponse;
 import jakarta.servlet.http.HttpServletResponseWrapper;
 import java.io.IOException;
 import java.io.PrintWriter;
+import java.util.function.IntConsumer;
 
 /**
  * A response that only the container can end, which it does after the release and the refund. A handler could end it
@@ -13,10 +14,30 @@ import java.io.PrintWriter;
  */
 final class OpenResponse extends HttpServletResponseWrapper {
   private final String method;
+  private final IntConsumer beforeCommit; // gets the status before each call that may send it
 
-  OpenResponse(HttpServletResponse response, String method) {
+  OpenResponse(HttpServletResponse response, String method, IntConsumer beforeCommit) {
     super(response);
     this.method = method;
+    this.beforeCommit = beforeCommit;
+  }
+
+  @Override
+  public void sendError(int status) throws IOException {
+    beforeCommit.accept(status);
+    super.sendError(status);
+  }
+
+  @Override
+  public void sendError(int status, String message) throws IOException {
+    beforeCommit.accept(status);
+    super.sendError(status, message);
+  }
+
+  @Override
+  public void sendRedirect(String location) throws IOException {
+    beforeCommit.accept(SC_FOUND);
+    super.sendRedirect(location);
   }
 
   @Override
@@ -52,6 +73,7 @@ final class OpenResponse extends HttpServletResponseWrapper {
   @Override
   public void flushBuffer() throws IOException {
     if (hasBody()) {
+      beforeCommit.accept(getStatus());
       super.flushBuffer();
     }
   }
@@ -60,8 +82,27 @@ final class OpenResponse extends HttpServletResponseWrapper {
   public PrintWriter getWriter() throws IOException {
     return new PrintWriter(super.getWriter()) {
       @Override
+      public void write(int c) {
+        beforeCommit.accept(getStatus());
+        super.write(c);
+      }
+
+      @Override
+      public void write(char[] chars, int offset, int length) {
+        beforeCommit.accept(getStatus());
+        super.write(chars, offset, length);
+      }
+
+      @Override
+      public void write(String text, int offset, int length) {
+        beforeCommit.accept(getStatus());
+        super.write(text, offset, length);
+      }
+
+      @Override
       public void flush() {
         if (hasBody()) {
+          beforeCommit.accept(getStatus());
           super.flush();
         }
       }
@@ -77,17 +118,20 @@ final class OpenResponse extends HttpServletResponseWrapper {
     return new ServletOutputStream() { // its close does nothing
       @Override
       public void write(int b) throws IOException {
+        beforeCommit.accept(getStatus());
         out.write(b);
       }
 
       @Override
       public void write(byte[] bytes, int offset, int length) throws IOException {
+        beforeCommit.accept(getStatus());
         out.write(bytes, offset, length);
       }
 
       @Override
       public void flush() throws IOException {
         if (hasBody()) {
+          beforeCommit.accept(getStatus());
           out.flush();
         }
       }

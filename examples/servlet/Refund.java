@@ -49,6 +49,14 @@ record Refund(Weir weir, JsonObject take, JsonObject decision, long takenAtNanos
     weir.sendOnce(refund);
   }
 
+  /** Reports whether the status is a 4xx that refunds a bucket. The visitor may be a stranger, who must not see weir's headers. */
+  boolean refundsDenial(int status) {
+    if (status / 100 != 4 || !decision.has("refundable")) {
+      return false;
+    }
+    return decision.getAsJsonArray("refundable").asList().stream().anyMatch(bucket -> lists(bucket.getAsJsonObject(), status));
+  }
+
   private static boolean lists(JsonObject bucket, int status) {
     JsonArray statuses = bucket.getAsJsonArray("statuses");
     return statuses.contains(new JsonPrimitive(String.valueOf(status))) || statuses.contains(new JsonPrimitive(status / 100 + "xx"));

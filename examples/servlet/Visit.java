@@ -25,6 +25,7 @@ final class Visit implements AsyncListener {
   private final JsonObject decision;
   private final AtomicBoolean isAsync = new AtomicBoolean();
   private final AtomicBoolean isEnded = new AtomicBoolean();
+  private final AtomicBoolean hasStatus = new AtomicBoolean();
   private volatile Future<?> renewal;
   private volatile Outcome outcome;
 
@@ -43,7 +44,7 @@ final class Visit implements AsyncListener {
     }
     var upload = new Upload(request);
     outcome = new Outcome(upload, response);
-    var open = new OpenResponse(response, request.getMethod());
+    var open = new OpenResponse(response, request.getMethod(), status -> addHeaders(response, status));
     int status = Outcome.ABORTED;
     try {
       chain.doFilter(watch(upload, open), open);
@@ -107,10 +108,23 @@ final class Visit implements AsyncListener {
     end(outcome.afterAsyncError(event.getThrowable()));
   }
 
+  /** Adds weir's headers once the status is known, because a filter cannot remove a header. The handler's own ones stay. */
+  private void addHeaders(HttpServletResponse response, int status) {
+    if (hasStatus.getAndSet(true) || refund.refundsDenial(status)) {
+      return;
+    }
+    decision.getAsJsonObject("headers").asMap().forEach((name, value) -> {
+      if (!response.containsHeader(name)) {
+        response.setHeader(name, value.getAsString());
+      }
+    });
+  }
+
   private void end(int status) {
     if (isEnded.getAndSet(true)) {
       return;
     }
+    addHeaders(outcome.response(), status);
     refund.settle(status);
     if (renewal != null) {
       renewal.cancel(false);

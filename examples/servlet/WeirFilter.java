@@ -89,15 +89,14 @@ public final class WeirFilter extends HttpFilter {
     boolean allowed = decision.get("allowed").getAsBoolean();
     if (!allowed) {
       forbidCaching(response); // first, because the policy may set that header
-    }
-    decision.getAsJsonObject("headers").asMap().forEach((name, value) -> response.setHeader(name, value.getAsString()));
-    if (!allowed) {
+      setHeaders(response, decision);
       refuse(response, decision);
     } else if (decision.has("hold") || decision.has("refundable")) {
       var visit = new Visit(weir, take, decision, Refund.of(weir, take, decision, request));
       request.setAttribute(askedAttribute, visit);
       visit.run(request, response, chain, renewals);
     } else {
+      setHeaders(response, decision);
       chain.doFilter(request, response);
     }
   }
@@ -135,6 +134,10 @@ public final class WeirFilter extends HttpFilter {
     forbidCaching(response);
     response.setHeader("Retry-After", "1");
     response.setStatus(HttpServletResponse.SC_SERVICE_UNAVAILABLE); // Spring Security would answer sendError with a 401 or 302
+  }
+
+  private static void setHeaders(HttpServletResponse response, JsonObject decision) {
+    decision.getAsJsonObject("headers").asMap().forEach((name, value) -> response.setHeader(name, value.getAsString()));
   }
 
   /** Keeps a cache from sending one visitor's refusal to others. */

@@ -33,7 +33,10 @@ buckets:
   one: {limit: 1, hold: 1h}
   quota: {limit: 1, period: month, refund_on: [302, 5xx]}
   calls: {limit: 5, period: month, refund_on: [200, 5xx]}
+  orgs: {limit: 100, period: month, refund_on: [401, 403, 5xx]}
+response: {headers: {X-Left: "{remaining}"}}
 routes:
+  DELETE /one/:kind: [orgs]
   PUT /one/:kind: [calls]
   POST /one/:kind: [quota]
   POST /login: [login]
@@ -103,6 +106,16 @@ func TestServletFilter(t *testing.T) {
 	t.Run("refunds by the status", func(t *testing.T) {
 		same(t, "listed", api.statuses(t, "POST /one/redirect", "POST /one/broken", "POST /one/timeout"), "302 500 500")
 		same(t, "not listed", api.statuses(t, "POST /one/async", "POST /one/plain"), "200 429")
+	})
+
+	t.Run("a 4xx that refunds has none of weir's headers", func(t *testing.T) {
+		var got []string
+		for _, kind := range strings.Fields("denied forbidden missing plain length long empty redirect async dispatch") {
+			response := api.send(t, "DELETE /one/"+kind)
+			status, _ := nodetest.ReadAnswer(response, nil)
+			got = append(got, fmt.Sprint(status, ":", response.Header.Get("X-Left")))
+		}
+		same(t, "headers", strings.Join(got, " "), "401: 403: 404:99 200:98 200:97 200:96 204:95 302:94 200:93 200:92")
 	})
 
 	t.Run("counts a 200 of gRPC, and a request with its own deadline", func(t *testing.T) {

@@ -71,13 +71,22 @@ func serveEcho(t *testing.T, limits *weir.Client, options weir.Options, handler 
 	return serveHandler(t, e)
 }
 
-// ginWriter lets a WebSocket keep its slots.
+// ginWriter shows weir the status before it is sent, and lets a WebSocket keep its slots.
 type ginWriter struct {
 	gin.ResponseWriter
 	limited http.ResponseWriter
 }
 
 func (w ginWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+func (w ginWriter) WriteHeaderNow() {
+	w.limited.WriteHeader(w.Status())
+	w.ResponseWriter.WriteHeaderNow()
+}
+func (w ginWriter) Write(p []byte) (int, error) {
+	w.WriteHeaderNow()
+	return w.ResponseWriter.Write(p)
+}
+func (w ginWriter) WriteString(s string) (int, error) { return w.Write([]byte(s)) }
 func (w ginWriter) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	return http.NewResponseController(w.limited).Hijack()
 }

@@ -2,11 +2,15 @@ package weirgrpc
 
 import (
 	"context"
+	"slices"
+	"strconv"
 	"sync"
 	"sync/atomic"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
+
+	weir "weir/clients/go"
 )
 
 // call is an allowed call or stream.
@@ -30,6 +34,15 @@ func (c *call) addMetadata(replies bool) {
 		}
 		grpc.SetTrailer(c.ctx, md) // fails only if the call is over
 	})
+}
+
+// refundsDenial reports whether the status is a 4xx that a bucket refunds. The caller may then be a stranger, who must not
+// see the customer's limit and use.
+func refundsDenial(d *weir.Decision, status int) bool {
+	lists := func(b weir.Refundable) bool {
+		return slices.Contains(b.Statuses, "4xx") || slices.Contains(b.Statuses, strconv.Itoa(status))
+	}
+	return status/100 == 4 && slices.ContainsFunc(d.Refundable, lists)
 }
 
 // outcome returns the status for refund_on. It is 0 if a refund could give the caller work for nothing.

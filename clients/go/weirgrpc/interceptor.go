@@ -98,7 +98,9 @@ func (o *Options) serveWith(ctx context.Context, permit *weir.Permit, serve func
 	c := &call{ctx: context.WithValue(ctx, permitKey, permit), headers: d.Headers}
 	err = errPanic // unless serve returns
 	defer func() {
-		c.addMetadata(err == nil)
+		if !refundsDenial(&d, statusOf(err)) {
+			c.addMetadata(err == nil)
+		}
 		permit.Finish(c.outcome(err))
 	}()
 	o.applyEffects(ctx, &d)

@@ -157,3 +157,14 @@ func TestStreamThatFailsAfterItsMessagesStaysCounted(t *testing.T) {
 		same(t, c.name+": refunds", len(n.requests)-1, c.refunds)
 	}
 }
+
+func TestDenialThatRefundsHasNoneOfWeirsHeaders(t *testing.T) {
+	const answer = `{"allowed":true,"headers":{"X-Left":"4"},"buckets":[],"refundable":[{"bucket":"month","statuses":["401","5xx"]}]}`
+	for code, want := range map[codes.Code]string{codes.Unauthenticated: "[]", codes.NotFound: "[4]", codes.Internal: "[4]"} {
+		sent := new(trailers)
+		ctx := grpc.NewContextWithServerTransportStream(t.Context(), sent)
+		n := &node{answer: answer}
+		n.call(ctx, Options{}, "/a.B/C", func(context.Context, any) (any, error) { return nil, status.Error(code, "") })
+		same(t, code.String(), fmt.Sprint(sent.Get("x-left")), want)
+	}
+}

@@ -7,7 +7,7 @@ import { hasSocketHandler, isWebSocket, statusOfSocket, withoutSuffix } from "./
 import { type AnyId, badPath, checkOptions, decide, excuses, type LimitOptions, isLimitHeader, refusalBody, refusalHeaders, type Target } from "./middleware/limit.js";
 import { arrivalOf, numberLimit } from "./middleware/node-arrival.js";
 import { methodWatcher } from "./middleware/node-method.js";
-import { hasDisconnected, hasLostBody, refundByHandshake, refundByResponse } from "./middleware/node-refund.js";
+import { hasDisconnected, hasLostBody, hideHeadersFromStrangers, refundByHandshake, refundByResponse, refusedResponses } from "./middleware/node-refund.js";
 import { holdUntilEnd } from "./middleware/node-slots.js";
 import { trackPermits } from "./middleware/permit-of.js";
 import { hasOtherReading, holdUntilClose, ignoreErrors, pathOf, refuseUpgrade, splitAtMount, urlOf } from "./middleware/plain-node.js";
@@ -186,8 +186,12 @@ function admit(req: NodeRequest, res: ExpressResponse | UpgradeSocket, decision:
 /** Tells the permit how the application has answered. */
 function watchStatus(req: NodeRequest, res: ExpressResponse | UpgradeSocket, permit: PermitState): void {
   const socket = req.socket as Socket;
-  if (!isResponse(req, res)) refundByHandshake(socket, permit);
-  else if (!isWebSocket(req)) refundByResponse(res as ServerResponse, permit);
+  if (!isResponse(req, res)) {
+    refundByHandshake(socket, permit);
+    return;
+  }
+  hideHeadersFromStrangers(res as ServerResponse, permit);
+  if (!isWebSocket(req)) refundByResponse(res as ServerResponse, permit);
   else if (socket.destroyed) void permit.cancel();
   else onDisconnect(socket, () => permit.respond(statusOfSocket(req, res as ServerResponse)));
 }
@@ -250,6 +254,7 @@ function isAmbiguous({ url = "/", path }: ExpressRequest): boolean {
 /** Writes a refusal. Handlers can use it after `Client.allowance`. */
 export function refuse(res: ExpressResponse, refused: Refused): void {
   for (const name of res.getHeaderNames()) if (isLimitHeader(name)) res.removeHeader(name);
+  refusedResponses.add(res);
   writeRefusal(res, refused);
 }
 

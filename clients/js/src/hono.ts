@@ -84,6 +84,7 @@ export function limiter<Context extends HonoContext = HonoContext>(client: Clien
       }
       if (decision.refundable) await serveWithRefund(c, next, permit);
       else await (slots ? serveWithSlots(c, next, slots) : next());
+      if (permit.refundsDenial(c.res.status)) return;
       if ([...c.res.headers.keys()].some(isLimitHeader)) return;
       for (const [name, value] of Object.entries(decision.headers)) {
         if (refusals.has(c) && isLimitHeader(name)) continue;

@@ -1,5 +1,6 @@
 """What the options may return or raise."""
 
+import enum
 import json
 import uuid
 from collections.abc import Callable, Iterator
@@ -17,6 +18,8 @@ from harness import HERE, PATIENCE, Node
 from starlette.testclient import TestClient
 
 from weir_client import AsyncClient, Client, asgi, wsgi
+from weir_client._calls._wire import encode
+from weir_client._middleware import describe
 from weir_client.fastapi import limit
 
 IDS = json.loads((HERE / "../../ids.json").read_text())["ids"]
@@ -107,3 +110,26 @@ def test_dependency_asks_for_the_middleware() -> None:
     app.get("/")(lambda: "")
     with pytest.raises(RuntimeError, match=r"^limit needs the middleware"):
         TestClient(app).get("/")
+
+
+class Org(str, enum.Enum):  # unlike a StrEnum, its str() is "Org.ACME"
+    ACME = "acme"
+
+
+class Tenant(enum.Enum):
+    ACME = "acme"
+    SEVEN = 7
+    LONG = "x" * 300
+    NONE = None
+
+
+@pytest.mark.parametrize("member", [Org.ACME, *Tenant])
+def test_enum_counts_as_its_value(member: enum.Enum) -> None:
+    def request(value: Any) -> bytes:
+        return encode(describe("GET", b"/", None, None, caller={"account": value}, params={"org": value}))
+
+    assert request(member) == request(member.value)
+
+
+def test_text_of_an_enum_stays_as_it_is() -> None:
+    assert describe("GET", b"/", None, None, params={"org": str(Org.ACME)})["params"] == {"org": "Org.ACME"}

@@ -29,6 +29,7 @@ routes:
   POST /login: [logins]
   POST /orgs/:org/signin: [signins]
   "*": []
+response: {headers: {X-Left: "{remaining}"}}
 `
 
 // RefundingSite is an application behind three nodes with refundsPolicy. Its handlers read the body, and then answer with the
@@ -106,6 +107,7 @@ func SearchAs(name, status string) string {
 
 func (s *RefundingSite) Check() {
 	s.checkStatuses()
+	s.checkHeaders()
 	s.checkLogins()
 	s.checkHandlersRefunds()
 	if !s.BuffersBodies {
@@ -130,6 +132,20 @@ func (s *RefundingSite) checkStatuses() {
 	}
 	Same(t, "beyond the caller's own limit", s.Post(SearchAs("acme", "403")), "429")
 	Same(t, "after the refusal", s.Left("acme"), "user=0 monthly=4997")
+}
+
+// checkHeaders checks that a stranger learns nothing of the customer's use.
+func (s *RefundingSite) checkHeaders() {
+	for target, isShown := range map[string]bool{
+		SearchAs("shown", "200"): true, SearchAs("shown", "503"): true, "/orgs/shown/signin?user=shown&status=401": true,
+		SearchAs("shown", "401"): false, SearchAs("shown", "404"): false, "/orgs/shown/nothing?user=shown": false,
+	} {
+		conn := s.open(target, 0)
+		response, _ := io.ReadAll(conn)
+		conn.Close()
+		hasHeader := strings.Contains(strings.ToLower(string(response)), "\r\nx-left:")
+		nodetest.Same(s.T, "weir's header for "+target, hasHeader, isShown)
+	}
 }
 
 func (s *RefundingSite) checkLogins() {

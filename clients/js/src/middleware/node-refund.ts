@@ -5,6 +5,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { PermitState } from "../permit/permit.js";
 import { delayLastByte } from "./last-byte.js";
+import { isLimitHeader } from "./limit.js";
 
 /** Reports whether the client has closed its connection, or its stream of HTTP/2. */
 export function hasDisconnected({ socket, aborted }: IncomingMessage): boolean {
@@ -33,6 +34,23 @@ export function refundByResponse(res: ServerResponse, permit: PermitState): void
     if (permit.lists(res.statusCode)) void permit.respond(res.statusCode); // outer middleware may still change another status
     return permit.close();
   });
+}
+
+/** The responses whose headers about a limit are those of a refusal. */
+export const refusedResponses = new WeakSet<object>();
+
+/** Removes the decision's headers before a 4xx that refunds. It keeps any that the handler or a refusal has set. */
+export function hideHeadersFromStrangers(res: ServerResponse, permit: PermitState): void {
+  const { writeHead } = res;
+  res.writeHead = (...args: unknown[]) => {
+    if (!res.headersSent && permit.refundsDenial(Number(args[0]))) {
+      for (const [name, value] of Object.entries(permit.decision.headers)) {
+        const isOfRefusal = refusedResponses.has(res) && isLimitHeader(name);
+        if (!isOfRefusal && res.getHeader(name) === value) res.removeHeader(name);
+      }
+    }
+    return Reflect.apply(writeHead, res, args);
+  };
 }
 
 /** Tells the permit the status line that the handler of an upgrade writes to the socket. */

@@ -172,7 +172,8 @@ def _refusal(decision: Decision, method: str) -> Any:
 
 def _finish(response: Any, http: Any, decision: Decision, permit: Permit) -> Any:
     """Give a response the decision's headers. Release the slots, unless it is a stream."""
-    for name, value in further_headers(decision, {name.lower() for name in response.headers}, http.META):
+    present = {name.lower() for name in response.headers}
+    for name, value in further_headers(decision, response.status_code, present, http.META):
         response[name] = value
     if decision.hold and response.streaming:
         _hold_while_streaming(http.method, response, permit)

@@ -112,7 +112,7 @@ class WeirMiddleware:
                 warn_if_flask_serves(environ)
             if environ.get("REQUEST_METHOD") != method:
                 outcome.note_override(environ.get("REQUEST_METHOD"))
-            further = further_headers(decision, {name.lower() for name, _ in headers}, environ)
+            further = further_headers(decision, int(status[:3]), {name.lower() for name, _ in headers}, environ)
             return start_response(status, [*headers, *further], exc_info)
 
         def run(environ: WSGIEnvironment, start_response: StartResponse) -> Iterable[bytes]:

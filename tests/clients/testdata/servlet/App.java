@@ -63,6 +63,13 @@ public class App extends HttpServlet {
         response.flushBuffer();
       }
       case "/one/redirect" -> response.sendRedirect("/one/plain");
+      case "/one/denied" -> response.sendError(401);
+      case "/one/forbidden" -> {
+        response.setStatus(403);
+        response.getWriter().append("no").flush();
+      }
+      case "/one/missing" -> response.setStatus(404);
+      case "/one/long" -> response.getWriter().print("x".repeat(100_000));
       case "/one/broken" -> throw new IllegalStateException("broken on purpose");
       case "/one/async" -> {
         AsyncContext context = request.startAsync();

@@ -12,7 +12,8 @@ def with_headers(message: Message, decision: Decision, scope: Scope) -> Message:
     if not decision.headers or message["type"] not in ("http.response.start", "websocket.accept"):
         return message
     headers = list(message.get("headers") or ())
-    further = further_headers(decision, {name.decode("latin-1").lower() for name, _ in headers}, scope)
+    present = {name.decode("latin-1").lower() for name, _ in headers}
+    further = further_headers(decision, int(message.get("status", 101)), present, scope)
     return {**message, "headers": headers + _encoded(further)}
 
 
