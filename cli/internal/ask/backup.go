@@ -42,6 +42,8 @@ Exit status: 0, or 1 if the backup is incomplete, or 2 after an error.
 
 The file appears only when it is whole. An incomplete backup never replaces a file: it is written to FILE.incomplete instead.
 
+Before it replaces a backup, the command checks it as weir restore --dry-run does. If the cluster lacks some of it, the old file stays as FILE.DATE.kept. There are at most three such files: a fourth replaces the smallest.
+
 A backup is incomplete if it may lack names, overrides or blocks of a living node, while counts are lost, or if a partition finds no holder within ten seconds. The command gives up when the node has made no progress for a minute, or for a longer --timeout.`
 }
 
@@ -119,12 +121,24 @@ func (b *Backup) replaceFile(stderr io.Writer) (backupFile, error) {
 			return err
 		})
 	} else {
-		_, err = atomicfile.Commit(f, path)
+		err = b.commit(f, path, &w, stderr)
 	}
 	if err != nil {
 		return w, fileError(w.File, err)
 	}
+	w.Warnings = append(w.Warnings, remindOfKept(path)...)
 	return w, nil
+}
+
+// commit gives the temporary file its name, but first sets the file of that name aside if it is still needed.
+func (b *Backup) commit(f *os.File, path string, w *backupFile, stderr io.Writer) error {
+	warnings, err := b.keepIfLost(path, stderr)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	w.Warnings = append(w.Warnings, warnings...)
+	_, err = atomicfile.Commit(f, path)
+	return err
 }
 
 // fileError names the operator's file in place of a temporary one.
