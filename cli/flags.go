@@ -33,7 +33,7 @@ type serveFlags struct {
 	IdleTimeout time.Duration `help:"Close idle HTTP connections after this time; set it above that of your load balancer." default:"2m" placeholder:"DURATION" group:"Name and addresses:"`
 
 	Join           []string      `help:"Gossip addresses of some nodes, as host:port. A DNS name may resolve to several." placeholder:"SEED" group:"Cluster:"`
-	JoinTimeout    time.Duration `help:"If no seed answers for this long, serve alone and keep trying." default:"10s" placeholder:"DURATION" group:"Cluster:"`
+	JoinTimeout    time.Duration `help:"With --expect 1: if no seed answers for this long, serve alone and keep trying." default:"10s" placeholder:"DURATION" group:"Cluster:"`
 	Expect         *int          `help:"Make no decisions until the cluster has this many nodes; use a majority, or 1 for two nodes. Default: 2 if --join names another node, or else 1." placeholder:"N" group:"Cluster:"`
 	Cluster        string        `help:"Label of the cluster; nodes with different labels never form one cluster." default:"weir" placeholder:"LABEL" group:"Cluster:"`
 	ForwardTimeout time.Duration `help:"How long to wait for a silent node before its replica is asked; at least 1ms." default:"100ms" placeholder:"DURATION" group:"Cluster:"`

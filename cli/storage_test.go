@@ -56,6 +56,8 @@ func TestLongQuotaNeedsStorageAtTheStart(t *testing.T) {
 	open(t, atFreePorts)
 	monthly := policyOfBucket(t, "period: month")
 	open(t, atFreePorts, "--policy", monthly, "--in-memory")
+	nodetest.Run(t, nil, "proxy", "--policy", monthly, "--in-memory",
+		"--listen", free, "--admin", free, "--to", "http://127.0.0.1:1", "--trusted-hops", "0").AwaitReady()
 	snapshot := filepath.Join(t.TempDir(), "snapshot")
 	open(t, atFreePorts, "--policy", monthly, "--in-memory", "--snapshot", snapshot)
 	if _, err := os.Stat(snapshot); err != nil {

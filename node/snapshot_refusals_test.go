@@ -121,7 +121,8 @@ func TestNodeWithoutSeedsDoesNotStartWithoutItsRecords(t *testing.T) {
 			file := r.config.Snapshot + ".records"
 			r.must(os.Remove(file))
 			for range 2 {
-				same(t, "the error", r.refusal(), "snapshot: FILE.records is gone, which had the overrides, reported customers and history. "+
+				same(t, "the error", r.refusal(), "snapshot: FILE.records is gone, "+
+					"which had the overrides, reported customers and history. "+
 					"Put the file back. Otherwise create it as an empty file, or in an image without a shell "+
 					"give --snapshot a new file name, which also leaves the counts behind; then run weir restore with your last backup")
 			}

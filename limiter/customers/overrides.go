@@ -25,7 +25,8 @@ type (
 var ErrTooManyOverrides = fmt.Errorf("a cluster holds at most %d overrides, or %d MiB of them; remove some first", records.MaxRecords, records.MaxBytes>>20)
 
 // ErrNoStorage means that no member would keep an override. An embedded node never returns it.
-var ErrNoStorage = errors.New("a stop of all nodes would lose the override; start weir with --snapshot FILE, or for a trial with --in-memory")
+var ErrNoStorage = errors.New("a stop of all nodes would lose the override; " +
+	"start weir with --snapshot FILE, or for a trial with --in-memory")
 
 // OverrideError says which override of a list is invalid.
 type OverrideError struct {

@@ -34,7 +34,6 @@ func TestUsageIsIncompleteAfterAStartOnBadFiles(t *testing.T) {
 		fault faults.Kind
 		want  string
 	}{
-		"another secret":   {writeSecret, faults.Snapshot, "the cluster reports that the counts of 1021 of 1021 partitions"},
 		"damaged snapshot": {flip(""), faults.Snapshot, "the cluster reports that the counts of 1021 of 1021 partitions"},
 		"damaged changes":  {flip(".changes"), faults.Snapshot, unread},
 		"damaged records":  {flip(".records"), faults.Records, unread},

@@ -39,7 +39,11 @@ func TestReleasesKeepWorking(t *testing.T) {
 	run("blocks and backups in a mixed cluster", func(t *testing.T) { backUpMixedCluster(t, old, current) })
 	run("answers about blocks, history and previews", func(t *testing.T) { compareSupportAnswers(t, old, current) })
 	run("the proxy's snapshot", func(t *testing.T) { switchProxies(t, old, current) })
-	run("flags", func(t *testing.T) { expectSubset(t, old.flags(t), current.flags(t)) })
+	run("flags", func(t *testing.T) {
+		promised := old.flags(t)
+		delete(promised, "weir serve --expect= default 1") // it now depends on --join, as Upgrading says
+		expectSubset(t, promised, current.flags(t))
+	})
 	run("JavaScript names", func(t *testing.T) { compareJavaScriptNames(t, old, current) })
 	run("Python", func(t *testing.T) { checkPython(t, old, current) })
 	run("answers and metrics", func(t *testing.T) { expectSubset(t, old.answers(t, old), current.answers(t, old)) })
