@@ -109,6 +109,9 @@ func (f *proxyFlags) serveVisitors(running context.Context, config proxy.Config,
 		return console.ExitUsage, err
 	}
 	defer config.Away.Close()
+	serving, stopRereading := context.WithCancel(context.Background()) // requests still renew and refund while the proxy stops
+	defer stopRereading()
+	f.followRotations(serving, config.Limits, b.client)
 	listener, err := f.listen()
 	if err != nil {
 		return console.ExitUsage, err

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -11,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"weir/cli/internal/credentials"
 	weir "weir/clients/go"
 	"weir/policy"
 	"weir/proxy"
@@ -119,22 +117,14 @@ func (f *proxyFlags) clusterConfig() (c weir.Config, err error) {
 	if c.WhenAway, c.Fallback, err = parseWhenAway(f.WhenAway); err != nil {
 		return c, err
 	}
-	if f.TokenFile != "" {
-		tokens, err := credentials.ReadTokens(f.TokenFile)
-		if err != nil { // the proxy faces visitors, so it should not run as root or as the user of a node
-			return c, credentials.IfDenied(err, "give a file that this user may read, with only a token of the role decide")
-		}
-		if c.Token, err = tokens.Choose([]string{"decide"}, ""); err != nil {
-			return c, err
-		}
+	read, err := proxyCredentials{}.read(f.TokenFile, f.CA)
+	if err != nil {
+		return c, err
 	}
+	c.Token, c.TLS = read.token, read.secure
 	scheme := "http://"
 	if f.CA != "" {
 		scheme = "https://"
-		c.TLS = new(tls.Config)
-		if c.TLS.RootCAs, err = credentials.Authorities(f.CA); err != nil {
-			return c, credentials.IfDenied(err, "give a copy that this user may read")
-		}
 	}
 	for _, address := range f.Nodes {
 		if !strings.Contains(address, "://") {

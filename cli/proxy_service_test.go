@@ -189,7 +189,7 @@ func TestProxyObeysWhenAwayOnceItsTokenIsRejected(t *testing.T) {
 		same(t, rule, p.statuses(4, "/"), want)
 		same(t, rule, strings.Split(p.counters(), "\n")[0], "weir_client_unanswered_total 4")
 		p.stop()
-		same(t, "warnings", fmt.Sprint(strings.Count(p.Stderr.String(), "check that all nodes accept --token-file, and then restart the proxy")), "1")
+		same(t, "warnings", fmt.Sprint(strings.Count(p.Stderr.String(), "check that all nodes accept --token-file")), "1")
 	}
 }
 
@@ -226,4 +226,43 @@ func TestAddressesThatLeadBackToTheProxy(t *testing.T) {
 		}
 		same(t, pair, fmt.Sprint(leadsTo(to, address)), fmt.Sprint(want))
 	}
+}
+
+func TestProxyFollowsTheRotationOfItsTokenAndCA(t *testing.T) {
+	effort.Long(t)
+	t.Parallel()
+	c := nodetest.NewCredentials(t)
+	c.Write("token", []byte(nodetest.DecideToken))
+	c.Write("proxy-ca", c.CA.PEM())
+	const free = "127.0.0.1:0"
+	args := []string{"--policy", writeLimits(t, proxyPolicy), "--http", free, "--admin", free, "--gossip", free, "--rpc", free}
+	node := nodetest.Run(t, nil, append(args, c.Flags(true)...)...)
+	node.AwaitReady()
+	address := addressInReadyLine(node, "http")
+	p := startProxy(t, nil, startApplication(t, emptyPage),
+		"--nodes", address, "--token-file", c.Path("token"), "--ca", c.Path("proxy-ca"), "--when-away", "open")
+	awaitLog := func(text string, times int) {
+		nodetest.Eventually(t, text, func() bool { return strings.Count(p.Stderr.String(), text) == times })
+	}
+
+	c.Write("token", []byte("# half a file"))
+	p.Cmd.Process.Signal(syscall.SIGHUP)
+	awaitLog("cannot reload", 1)
+	same(t, "with the old files", p.statuses(1, "/"), "200")
+
+	ca, token := nodetest.NewAuthority(t), strings.Repeat("n", 32)
+	c.Write("ca", append(ca.PEM(), c.CA.PEM()...))
+	c.Write("tokens", []byte("decide "+token+"\n"))
+	c.Certify(ca, "weir:weir", time.Hour)
+	c.Write("token", []byte(token))
+	awaitLog("msg=reloaded", 1)
+	c.Write("proxy-ca", ca.PEM())
+	awaitLog("msg=reloaded", 2)
+	nodetest.Eventually(t, "the node has the new files", func() bool {
+		status, _, _ := command("decide", "--http", "https://"+address, "--token-file", c.Path("token"), "--ca", c.Path("proxy-ca"),
+			"--bucket", "pages", "--ip", "192.0.2.1", "--action", "peek")
+		return status == 0
+	})
+	same(t, "with the new ones", p.statuses(3, "/"), "200 200 429")
+	same(t, "unanswered", strings.Split(p.counters(), "\n")[0], "weir_client_unanswered_total 0")
 }

@@ -41,7 +41,7 @@ func warningOfSetup(p *weir.Problem) string {
 	isWrongRole := p.Status == http.StatusForbidden && !strings.HasPrefix(p.Detail, "the response is not from weir")
 	switch {
 	case p.Status == http.StatusUnauthorized, isWrongRole:
-		return "a node rejects the token, so --when-away applies; check that all nodes accept --token-file, and then restart the proxy"
+		return "a node rejects the token, so --when-away applies; check that all nodes accept --token-file"
 	case p.Status == http.StatusNotFound, p.Status == http.StatusMethodNotAllowed:
 		return "a server at --nodes makes no decisions, so --when-away applies; give the addresses of the nodes' --http"
 	case p.Field == "route":

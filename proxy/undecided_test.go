@@ -28,9 +28,9 @@ func TestOnlyRejectionsThatNoVisitorCausesCountAsUnanswered(t *testing.T) {
 		status                    int
 		contentType, want, remedy string
 	}{
-		{401, problem, away, "check that all nodes accept --token-file, and then restart the proxy"},
-		{403, problem, away, "check that all nodes accept --token-file, and then restart the proxy"},
-		{401, page, away, "check that all nodes accept --token-file, and then restart the proxy"},
+		{401, problem, away, "check that all nodes accept --token-file"},
+		{403, problem, away, "check that all nodes accept --token-file"},
+		{401, page, away, "check that all nodes accept --token-file"},
 		{404, page, away, "give the addresses of the nodes' --http"},
 		{403, page, failed, "check the policy and --nodes"},
 		{400, problem, failed, "check the policy and --nodes"},

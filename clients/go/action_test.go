@@ -161,7 +161,7 @@ func TestHangingTLSHandshakeEnds(t *testing.T) {
 		}()
 		w.serve("b", allowAny)
 		c := w.client(Config{Nodes: []string{"https://a:8080"}}, "b")
-		c.http.Transport.(*http.Transport).TLSHandshakeTimeout = 0
+		c.http.Load().Transport.(*http.Transport).TLSHandshakeTimeout = 0
 		_, err := c.Charge(t.Context(), Check{})
 		same(t, "charge at the second node", err, nil)
 		time.Sleep(DefaultTimeout)

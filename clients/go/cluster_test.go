@@ -123,7 +123,7 @@ func (w *world) client(config Config, nodes ...string) *Client {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	c.http.Transport.(*http.Transport).DialContext = dialContext
+	c.http.Load().Transport.(*http.Transport).DialContext = dialContext
 	for _, n := range c.nodes.all {
 		if host := strings.Split(n.url, "/")[2]; n.direct != nil {
 			n.direct.dial = func(ctx context.Context) (net.Conn, error) { return dialContext(ctx, "tcp", host) }

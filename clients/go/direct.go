@@ -16,6 +16,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 	"unicode"
@@ -34,13 +35,20 @@ const (
 // Nothing watches idle connections, so the pool checks one before it reuses it. The node can
 // still close it a moment later. The pool is therefore for calls that may be repeated.
 type directPool struct {
-	dial          func(context.Context) (net.Conn, error)
-	secure        *tls.Config    // nil without TLS
-	avoid         func(net.Conn) // called for each failed connection
-	before, after string         // the head of a request: up to the path, and from there to the length
+	dial   func(context.Context) (net.Conn, error)
+	avoid  func(net.Conn) // called for each failed connection
+	url    *url.URL
+	before string // the head of a request up to the path
+	access atomic.Pointer[directAccess]
 
 	mu   sync.Mutex
 	idle []*directConn // the oldest first
+}
+
+// directAccess has the credentials of a pool.
+type directAccess struct {
+	after  string      // the head of a request, from the path to the length
+	secure *tls.Config // nil without TLS
 }
 
 type directConn struct {
@@ -55,22 +63,27 @@ type directConn struct {
 
 // newDirectPool returns nil for addresses that need net/http: those with an international
 // name or an IPv6 zone. On systems other than Unix that is all of them.
-func newDirectPool(u *url.URL, token string, d *dialer, secure *tls.Config) *directPool {
+func newDirectPool(u *url.URL, d *dialer) *directPool {
 	if !canCheckIdle || strings.ContainsFunc(u.Host, func(r rune) bool { return r > unicode.MaxASCII || r == '%' }) {
 		return nil
 	}
-	headers := "Host: " + u.Host + "\r\nUser-Agent: Go-http-client/1.1\r\nContent-Type: application/json\r\n"
-	if token != "" {
-		headers += "Authorization: Bearer " + token + "\r\n"
-	}
 	address := net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), defaultPorts[u.Scheme]))
 	return &directPool{
-		secure: tlsFor(u, secure),
+		url:    u,
 		dial:   func(ctx context.Context) (net.Conn, error) { return d.dial(ctx, "tcp", address) },
 		avoid:  d.avoid,
 		before: "POST " + strings.TrimRight(u.EscapedPath(), "/"),
-		after:  " HTTP/1.1\r\n" + headers + "Content-Length: ",
 	}
+}
+
+// setCredentials must be called before the first call. It closes idle connections, which other CAs may have checked.
+func (p *directPool) setCredentials(token string, secure *tls.Config) {
+	headers := "Host: " + p.url.Host + "\r\nUser-Agent: Go-http-client/1.1\r\nContent-Type: application/json\r\n"
+	if token != "" {
+		headers += "Authorization: Bearer " + token + "\r\n"
+	}
+	p.access.Store(&directAccess{after: " HTTP/1.1\r\n" + headers + "Content-Length: ", secure: tlsFor(p.url, secure)})
+	p.closeIdle()
 }
 
 var defaultPorts = map[string]string{"http": "80", "https": "443"}
@@ -107,7 +120,7 @@ func (p *directPool) post(ctx context.Context, call *call) (*http.Response, []by
 		return nil, nil, err
 	}
 	resp, text, err := p.exchange(ctx, c, call)
-	if resp == nil && ctx.Err() == nil && p.secure == nil {
+	if resp == nil && ctx.Err() == nil && p.url.Scheme == "http" {
 		err = fmt.Errorf("%w (%w)", err, errMaybeTLS)
 	}
 	return resp, text, err
@@ -119,8 +132,8 @@ func (p *directPool) connect(ctx context.Context) (*directConn, error) {
 		return nil, err
 	}
 	c := &directConn{Conn: conn, stream: conn}
-	if p.secure != nil {
-		secured := tls.Client(conn, p.secure)
+	if secure := p.access.Load().secure; secure != nil {
+		secured := tls.Client(conn, secure)
 		if err := secured.HandshakeContext(ctx); err != nil {
 			p.avoid(conn)
 			conn.Close()
@@ -139,7 +152,7 @@ func (p *directPool) connect(ctx context.Context) (*directConn, error) {
 // exchange makes a call on a connection, and then keeps or closes that.
 func (p *directPool) exchange(ctx context.Context, c *directConn, call *call) (resp *http.Response, text []byte, err error) {
 	stop := context.AfterFunc(ctx, func() { c.Close() })
-	c.out = append(append(append(c.out[:0], p.before...), call.path...), p.after...)
+	c.out = append(append(append(c.out[:0], p.before...), call.path...), p.access.Load().after...)
 	c.out = strconv.AppendInt(c.out, int64(len(call.body)), 10)
 	c.out = append(append(c.out, "\r\n\r\n"...), call.body...)
 	unsent := c.send() // a node that hangs up early may still have said why

@@ -96,7 +96,7 @@ func TestEncodesRequests(t *testing.T) {
 		w.serve("a", allowAll)
 		w.serve("b", allowAll)
 		c := w.client(Config{}, "a", "b")
-		c.http.Transport = spy{c.http.Transport, &sent}
+		c.http.Load().Transport = spy{c.http.Load().Transport, &sent}
 		ok := http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
 		mux := http.NewServeMux()
 		mux.Handle("GET /guilds/{guild_id}/emojis", ok)

@@ -41,7 +41,7 @@ func (s outageScenario) run(t *testing.T, w *world) {
 	w.ownHTTPClient = peeks == "error" || peeks == "lost"
 	k := newWorker(w, Config{Timeout: time.Duration(s.Timeout) * time.Millisecond}, s.Nodes)
 	if w.ownHTTPClient {
-		k.weir.http.Transport = peeklessTransport{k.weir.http.Transport.(*http.Transport), t, peeks == "lost"}
+		k.weir.http.Load().Transport = peeklessTransport{k.weir.http.Load().Transport.(*http.Transport), t, peeks == "lost"}
 	}
 	for i, step := range s.Steps {
 		k.change(func() {

@@ -199,7 +199,7 @@ func TestBackgroundTestBelongsToTheClient(t *testing.T) {
 		k := newWorker(w, Config{}, "ab")
 		k.change(func() { k.Primary, k.Hang = "a", "b" })
 		peeks := make(chan context.Context, 1)
-		k.weir.http.Transport = watchedTransport{k.weir.http.Transport.(*http.Transport), peeks}
+		k.weir.http.Load().Transport = watchedTransport{k.weir.http.Load().Transport.(*http.Transport), peeks}
 		ctx, cancel := context.WithCancel(context.WithValue(t.Context(), onConnection{}, "a trace"))
 		_, err := k.weir.Decide(ctx, request)
 		cancel()
