@@ -67,7 +67,8 @@ func TestBackupKeepsTheOneFromBeforeALoss(t *testing.T) {
 	const reminder = "\nweir: warning: b.DATE.kept is from before a loss; restore it if you have not, and then remove it"
 	same(t, "before the loss", n.run(n.newCluster("monthly", 20, 400)), "0")
 	c := n.newCluster("monthly", 20, 7) // it has as many counts
-	same(t, "after it", n.run(c), "0\nweir: warning: the previous backup is kept, because it has what the cluster lacks (buckets: 20)"+reminder)
+	const loss = "\nweir: warning: the previous backup is kept, because it has what the cluster lacks (buckets: 20)"
+	same(t, "after it", n.run(c), "0"+loss+reminder)
 	same(t, "a night later", n.run(c), "0"+reminder)
 	if len(n.kept()) != 1 {
 		t.Fatalf("the kept files are %s", n.kept())

@@ -60,7 +60,8 @@ func (v version) flags(t *testing.T) surface {
 func (v version) answers(t *testing.T, release version) surface {
 	f := newFleet(t, 0)
 	domains := t.TempDir()
-	putFile(t, domains+"/shop.yaml", "domain: shop\nfixed_windows: false\ndescriptors: [{key: user, rate_limit: {unit: day, requests_per_unit: 8}}]\n")
+	putFile(t, domains+"/shop.yaml",
+		"domain: shop\nfixed_windows: false\ndescriptors: [{key: user, rate_limit: {unit: day, requests_per_unit: 8}}]\n")
 	flags := []string{"--envoy", f.Net.At(1, 8082), "--envoy-config", domains}
 	v.startAlone(f, outputIn(t, ".", release.binary, "policy", "show"), flags...)
 
