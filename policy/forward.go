@@ -3,6 +3,8 @@ package policy
 import (
 	"net/netip"
 	"slices"
+
+	"weir/internal/clientip"
 )
 
 // ForwardAuth says which proxies may identify the callers of the requests they ask about.
@@ -24,7 +26,7 @@ const (
 
 // Believes reports whether a proxy with that address may identify callers.
 func (f *ForwardAuth) Believes(proxy netip.Addr) bool {
-	return contains(f.From, proxy.Unmap())
+	return contains(f.From, clientip.Unmap(proxy))
 }
 
 func contains(networks []netip.Prefix, addr netip.Addr) bool {

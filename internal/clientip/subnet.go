@@ -7,14 +7,34 @@ import (
 )
 
 // Parse returns the same address for all its spellings. It ignores ports, brackets, zones,
-// surrounding space and letter case, and returns IPv4-mapped addresses as IPv4.
+// surrounding space and letter case, and returns an IPv4 address within IPv6 as IPv4, see [Unmap].
 func Parse(text string) (addr netip.Addr, ok bool) {
 	if text = Trim(text); text == "" {
 		return netip.Addr{}, false // ParseAddr would allocate an error
 	}
 	text, _, _ = strings.Cut(text, "%")
 	parsed, err := netip.ParseAddr(text)
-	return parsed.Unmap(), err == nil
+	return Unmap(parsed), err == nil
+}
+
+// translated has the IPv4 visitors of a site that has only IPv6 (RFC 6052). As one /64, they would all share a count.
+var translated = netip.MustParsePrefix("64:ff9b::/96")
+
+// Unmap returns the IPv4 address that an address in ::ffff:0:0/96 or 64:ff9b::/96 stands for, and any other as it is.
+func Unmap(addr netip.Addr) netip.Addr {
+	if !translated.Contains(addr) {
+		return addr.Unmap()
+	}
+	bytes := addr.As16()
+	return netip.AddrFrom4([4]byte(bytes[12:]))
+}
+
+// UnmapNetwork is [Unmap] for a network.
+func UnmapNetwork(network netip.Prefix) netip.Prefix {
+	if network.Bits() < translated.Bits() || !translated.Overlaps(network) {
+		return network
+	}
+	return netip.PrefixFrom(Unmap(network.Addr()), network.Bits()-translated.Bits())
 }
 
 // Subnet returns the network that the key part subnet counts: the /24 of an IPv4 address, or the /48 of an IPv6 address.
@@ -35,7 +55,7 @@ func IsNetwork(text string) bool { return strings.Contains(text, "/") }
 // ParseSubnet reads a [Subnet]. Any of its addresses may stand before the slash.
 func ParseSubnet(text string) (netip.Prefix, error) {
 	prefix, err := netip.ParsePrefix(strings.TrimSpace(text))
-	if err != nil || prefix.Masked() != Subnet(prefix.Addr().Unmap()) {
+	if err != nil || prefix.Masked() != Subnet(Unmap(prefix.Addr())) {
 		return netip.Prefix{}, errSubnet
 	}
 	return prefix.Masked(), nil

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"weir/internal/clientip"
 	"weir/policy"
 )
 
@@ -74,7 +75,7 @@ func (r *reader) networks(v *value) (networks []netip.Prefix) {
 			r.wrong(item, "a network such as 10.0.0.0/8 or fd00::/8, or an address such as 192.0.2.1/32")
 			continue
 		}
-		networks = append(networks, network)
+		networks = append(networks, clientip.UnmapNetwork(network))
 	}
 	return networks
 }

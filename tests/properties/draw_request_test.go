@@ -14,9 +14,11 @@ var (
 		{Account: "bob", IP: "192.0.2.1"},
 		{IP: "192.0.2.2"},
 	}
-	addresses = []string{"192.0.2.1", "192.0.2.2", "::ffff:192.0.2.2", "198.51.100.1", "2001:db8::1", "2001:db8::2", "2001:db8:0:1::1"}
-	emails    = []string{"ann@example.com", " Ann@Example.COM", "bob@example.com", "ann", ""}
-	orgs      = []string{"acme", "acme", "acme", "beta", ""}
+	addresses = []string{
+		"192.0.2.1", "192.0.2.2", "::ffff:192.0.2.2", "64:ff9b::192.0.2.1", "198.51.100.1", "2001:db8::1", "2001:db8::2", "2001:db8:0:1::1",
+	}
+	emails = []string{"ann@example.com", " Ann@Example.COM", "bob@example.com", "ann", ""}
+	orgs   = []string{"acme", "acme", "acme", "beta", ""}
 
 	subjects = []model.Subject{{Param: "org", Value: "acme"}, {Value: "ann"}}
 

@@ -112,6 +112,6 @@ func (p *planned) isBlocked() bool { return p.err == nil && p.plan.BlockedUntil 
 
 // addr returns the caller's address for the report. It may be invalid.
 func (p *planned) addr() netip.Addr {
-	addr, _ := netip.ParseAddr(p.ip)
-	return addr.WithZone("").Unmap()
+	addr, _ := clientip.Parse(p.ip)
+	return addr
 }

@@ -84,11 +84,20 @@ func (k *key) addCaller(c Caller) {
 	}
 }
 
+// addressOf returns the IPv4 address of a visitor that is mapped to IPv6 or behind a translator, and any other as it is.
+func addressOf(text string) netip.Addr {
+	addr, _ := netip.ParseAddr(text) // an operator's question may have none
+	if netip.MustParsePrefix("64:ff9b::/96").Contains(addr) {
+		addr, _ = netip.AddrFromSlice(addr.AsSlice()[12:])
+	}
+	return addr.Unmap()
+}
+
 // networkOf returns as much of an address as a part counts by.
 func networkOf(address, part string) string {
-	addr, _ := netip.ParseAddr(address) // an operator's question may have none
+	addr := addressOf(address)
 	bits := map[string]int{"ip": 128, "ip64": 64, "subnet": 48}
-	if addr = addr.Unmap(); addr.Is4() {
+	if addr.Is4() {
 		bits = map[string]int{"ip": 32, "ip64": 32, "subnet": 24}
 	}
 	return netip.PrefixFrom(addr, bits[part]).Masked().String()
