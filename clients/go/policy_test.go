@@ -80,7 +80,7 @@ routes: {POST /chat: [running, in, out]}`)
 	if d, err = limits.Decide(ctx, request); len(d.Buckets) != 3 {
 		t.Fatal(d, err)
 	}
-	expect(t, "11 48h0m0s 30", d.Buckets[1].Used, d.Buckets[1].ResetAfter, d.Buckets[2].Debt)
+	expect(t, "10 48h0m0s 30", d.Buckets[1].Used, d.Buckets[1].ResetAfter, d.Buckets[2].Debt)
 }
 
 func TestSettlesPeriodAndSlotOfChecks(t *testing.T) {

@@ -34,8 +34,8 @@ func list[T any](items []T) string {
 func fileOf(p model.Policy) string {
 	var top, buckets, routes strings.Builder
 	fmt.Fprintf(&top, "credentials: [%s]\n", model.OwnCredential)
-	if p.ModeAll {
-		top.WriteString("mode: all\n")
+	if p.Mode != "" {
+		fmt.Fprintf(&top, "mode: %s\n", p.Mode)
 	}
 	for _, b := range p.Buckets {
 		if b.Name == model.Global {

@@ -30,7 +30,7 @@ func TestRefundsAcrossEditsAnswerLikeTheModel(t *testing.T) {
 
 func (s *schedule) refundWherePossible() {
 	next := s.policy
-	next.ModeAll = true
+	next.Mode = "all"
 	next.Buckets = slices.Clone(next.Buckets)
 	for i, b := range next.Buckets {
 		if b.Kind != model.Hold && b.Wait == 0 && b.Name != model.Global {

@@ -231,7 +231,7 @@ func (s *schedule) overlap(requests []model.Request) bool {
 	refunds := s.has(func(b model.Bucket) bool { return b.RefundOn != nil })
 	takesAll := func(r model.Request) bool {
 		choosesOrder := refunds && len(r.Buckets) > 1
-		return s.policy.ModeAll || r.Mode == "all" || r.CanWait || choosesOrder
+		return s.policy.TakesAll(s.policy.BucketsOf(r)) || r.Mode == "all" || r.CanWait || choosesOrder
 	}
 	return len(requests) > 1 && len(s.policy.Buckets) > 1 && slices.ContainsFunc(requests, takesAll)
 }

@@ -259,7 +259,7 @@ func fileName(field string) string {
 		return "counts"
 	case "KeyParams":
 		return "key"
-	case "TakeAll":
+	case "TakeAll", "DefaultMode":
 		return "mode"
 	case "KeepSessions":
 		return "global.effect"

@@ -37,7 +37,7 @@ func (w *Weir) take(checks []*check, r *Request) (d Decision) {
 	for _, c := range checks {
 		buckets = append(buckets, c.Bucket)
 	}
-	if waits || r.Mode == "all" || w.policy.ModeAll || refusesAfterRefundable(buckets) {
+	if waits || r.Mode == "all" || w.policy.TakesAll(buckets) || refusesAfterRefundable(buckets) {
 		d = takeAll(checks, hold)
 		w.unsure = w.unsure || d.Reason != "" && slices.ContainsFunc(checks, (*check).mayReturnLater)
 	} else {

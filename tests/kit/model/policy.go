@@ -26,7 +26,7 @@ const Global = "global"
 type Policy struct {
 	Buckets []Bucket // with the global one, if there is one
 	Routes  []Route
-	ModeAll bool
+	Mode    string // in_order, all, or empty
 }
 
 // Bucket is a named limit. The zero value of a field stands for its default.
@@ -105,7 +105,7 @@ func (p *Policy) Check() error {
 				return fmt.Errorf("%s: a request holds one slot of %s", route.Name, name)
 			}
 		}
-		if !p.ModeAll && refusesAfterRefundable(p.bucketsOf(route.Buckets)) {
+		if p.Mode != "all" && refusesAfterRefundable(p.bucketsOf(route.Buckets)) {
 			return fmt.Errorf("%s: a refused request would stay counted in spite of refund_on", route.Name)
 		}
 		if b := conflictInLine(p.bucketsOf(route.Buckets)); b != nil {
@@ -143,8 +143,7 @@ func (b *Bucket) hasPlan(flag string) bool {
 }
 
 func (b *Bucket) exempts(address string) bool {
-	addr, _ := netip.ParseAddr(address) // an operator's question may have none
-	return slices.ContainsFunc(b.Exempt, func(p netip.Prefix) bool { return p.Contains(addr.Unmap()) })
+	return slices.ContainsFunc(b.Exempt, func(p netip.Prefix) bool { return p.Contains(addressOf(address)) })
 }
 
 // hasLine reports whether requests can line up in the bucket. Shadow mode delays nobody.
@@ -175,6 +174,29 @@ func refusesAfterRefundable(buckets []*Bucket) bool {
 		seen = seen || b.RefundOn != nil
 	}
 	return false
+}
+
+// IsLongQuota reports whether the bucket has a period, or a fixed or rolling span, of a day or more.
+func (b *Bucket) IsLongQuota() bool {
+	switch b.Kind {
+	case Period:
+		length, _ := time.ParseDuration(b.Period) // 0 for a unit of the calendar
+		return length >= 24*time.Hour || slices.Contains([]string{"day", "week", "month"}, b.Period)
+	case Fixed, Rolling:
+		return b.Span >= 24*time.Hour
+	}
+	return false
+}
+
+// TakesAll reports whether the policy lets a request spend in all of these buckets or in none. Without a mode it does
+// so if an enforced bucket follows an enforced long quota.
+func (p *Policy) TakesAll(buckets []*Bucket) bool {
+	if p.Mode != "" {
+		return p.Mode == "all"
+	}
+	enforced := slices.DeleteFunc(slices.Clone(buckets), func(b *Bucket) bool { return b.Shadow })
+	first := slices.IndexFunc(enforced, (*Bucket).IsLongQuota)
+	return first >= 0 && first < len(enforced)-1
 }
 
 // firstPart returns what chooses the node of a count.
