@@ -15,7 +15,6 @@ import (
 
 func TestBlockCoversTheCredentialsOfAnAccount(t *testing.T) {
 	t.Parallel()
-	const applications = "This does not cover bearer tokens of applications; name one with --application ID\n"
 	c, admin := start(t)
 	// refused returns which callers of the account are refused.
 	refused := func() (names string) {
@@ -26,17 +25,35 @@ func TestBlockCoversTheCredentialsOfAnAccount(t *testing.T) {
 		}
 		return names
 	}
-	expect(t, exitOK, `Account 1001 is blocked until 01:00:00 UTC
-`+applications, "", admin("block", "--account", "1001", "--for", "1h", "--reason", "ticket 4711", "--by", "anna")...)
-	same(t, "refused", refused(), `"credential":"session" "credential":"bot" "credential":"bearer" "credential":"admin_api_key" `)
-	expect(t, exitOK, "Account 1001 (bearer 7) is blocked until 2026-01-03 00:00:00 UTC\n", "", admin("block", "--account", "1001", "--application", "7", "--for", "2d")...)
+	const tokens = `"credential":"bearer" "credential":"bearer","application":"7" `
+	expect(t, exitOK, "Account 1001 is blocked until 01:00:00 UTC\n", "",
+		admin("block", "--account", "1001", "--for", "1h", "--reason", "ticket 4711", "--by", "anna")...)
 	same(t, "refused", refused(), `"credential":"session" "credential":"bot" "credential":"bearer" "credential":"admin_api_key" "credential":"bearer","application":"7" `)
-
-	expect(t, exitOK, "Account 1001 is no longer blocked\n"+applications, "", admin("unblock", "--account", "1001")...)
-	same(t, "refused", refused(), `"credential":"bearer","application":"7" `)
-	expect(t, exitOK, "Account 1001 (bearer 7) is no longer blocked\n"+penaltiesUnchecked, "", admin("unblock", "--account", "1001", "--application", "7")...)
+	other := c.Decide(`{"route":"GET /users/@me","caller":{"account":"1002","credential":"bearer","application":"7"}}`)
+	same(t, "another account of the application", fmt.Sprint(nodetest.Parse[nodetest.Decision](t, other).Allowed), "true")
+	expect(t, exitOK, "Account 1001 is no longer blocked\n", "", admin("unblock", "--account", "1001")...)
 	same(t, "refused", refused(), "")
-	expect(t, exitOK, "Account 1001 was not blocked\n"+applications, "", admin("unblock", "--account", "1001")...)
+
+	// lift returns the end of a line that names a command.
+	lift := func(flag, value string) string {
+		return "; to lift that: weir " + strings.Join(admin("unblock", "--account", "1001", flag, value), " ") + "\n"
+	}
+	command(admin("block", "--account", "1001", "--credential", "bearer", "--for", "1h")...)
+	expect(t, exitOK, "Account 1001 (bearer 7) was not blocked itself, but all bearer tokens of the account are"+lift("--credential", "bearer"), "",
+		admin("unblock", "--account", "1001", "--application", "7")...)
+	same(t, "refused", refused(), tokens)
+
+	// The application 8 has sent no request, so only its block names it.
+	expect(t, exitOK, "Account 1001 (bearer 8) is blocked until 2026-01-03 00:00:00 UTC\n", "", admin("block", "--account", "1001", "--application", "8", "--for", "2d")...)
+	expect(t, exitOK, "Account 1001 is no longer blocked as a whole\nThe application 8 stays blocked until 2026-01-03 00:00:00 UTC"+lift("--application", "8"), "",
+		admin("unblock", "--account", "1001")...)
+	same(t, "refused", refused(), "")
+	expect(t, exitOK, "Account 1001 (bearer 8) is no longer blocked\n"+penaltiesUnchecked, "", admin("unblock", "--account", "1001", "--application", "8")...)
+
+	command(admin("block", "--account", "1001", "--application", "7", "--for", "1h")...)
+	same(t, "refused", refused(), `"credential":"bearer","application":"7" `)
+	command(admin("unblock", "--account", "1001", "--application", "7")...)
+	expect(t, exitOK, "Account 1001 was not blocked\n", "", admin("unblock", "--account", "1001")...)
 }
 
 func TestBlockOfAddressOrHash(t *testing.T) {

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"weir/cluster/txn"
-	"weir/internal/clientip"
 	"weir/internal/fair"
 	"weir/leaky"
 	"weir/limiter/engine"
@@ -48,16 +47,14 @@ func (l *Limiter) planItem(p *engine.InForce, item *Item) error {
 	return nil
 }
 
-// blockedFor returns for how long a block of the caller, its network or a param refuses the request.
+// blockedFor returns for how long a block refuses the request: that of the caller, a wider one, or that of a param.
 func (l *Limiter) blockedFor(plan *policy.Plan, from *policy.Caller) time.Duration {
 	if plan.Action.Adjusts() { // a block does not forgive what the caller has used before
 		return 0
 	}
 	blocked := l.engine.Cluster.Blocked(plan.Caller)
-	isAddress := plan.Caller != 0 && from.Account == ""
-	if isAddress && l.engine.Cluster.HasBlocks() {
-		addr, _ := clientip.Parse(from.IP)
-		blocked = max(blocked, l.engine.Cluster.Blocked(l.customers.Subnet(addr)))
+	if plan.Caller != 0 && l.engine.Cluster.HasBlocks() {
+		blocked = max(blocked, l.engine.Cluster.Blocked(l.engine.Keys.Wider(from)))
 	}
 	if plan.BlockedUntil != 0 {
 		blocked = max(blocked, time.Unix(0, plan.BlockedUntil).Sub(plan.Now))

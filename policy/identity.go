@@ -60,9 +60,25 @@ func (p *Policy) Caller(k Keys, c *Caller) (uint64, error) {
 	return k.hashSubject(c.appendCaller(nil, addr, p.ClientIP.IPv6Prefix)), nil
 }
 
+// Wider returns the hash of another block that covers a caller, or 0 if there can be none. For an address it is that of
+// its network. For a bearer token it is that of the account's tokens without an application, which stands for all of them.
+func (k Keys) Wider(c *Caller) uint64 {
+	if c.Account == "" {
+		if addr, ok := parseIP(c.IP); ok {
+			return k.Subnet(addr)
+		}
+		return 0
+	}
+	if c.credential() != CredentialBearer {
+		return 0
+	}
+	all := Caller{Account: c.Account, Credential: c.Credential}
+	return k.hashSubject(all.appendCaller(make([]byte, 0, 512), netip.Addr{}, 0))
+}
+
 // Subnet returns the hash by which operators block the network of an address. It is the network of [KeySubnet].
 func (k Keys) Subnet(addr netip.Addr) uint64 {
-	return k.hashSubject(KeySubnet.appendAddress(make([]byte, 0, 32), addr.Unmap()))
+	return k.hashSubject(KeySubnet.appendAddress(make([]byte, 0, 32), clientip.Unmap(addr)))
 }
 
 // unnamedError says how to name a caller that has neither an account nor a usable address.

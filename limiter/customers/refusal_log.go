@@ -61,7 +61,7 @@ type record struct {
 	caller    uint64
 	owner     uint64         // hash of the account, whatever the credential is; otherwise the caller
 	address   uint64         // hash of the client's address, if the bucket counts by it
-	network   uint64         // hash of the client's subnet, if it has no account
+	wider     uint64         // see policy.Keys.Wider
 	values    []uint64       // hashes of each value of the bucket's key
 	blockedBy uint64         // hash of the blocked param, if that has refused
 	bucket    *policy.Bucket // as it was then; nil for operations, checks and descriptors
@@ -188,7 +188,8 @@ func (l *refusalLog) of(hash uint64, now time.Time) []record {
 }
 
 func (r *record) isOf(hash uint64) bool {
-	return r.owner == hash || r.caller == hash || r.address == hash || r.network == hash
+	isInNetwork := r.Credential == "" && r.wider == hash
+	return r.owner == hash || r.caller == hash || r.address == hash || isInNetwork
 }
 
 // accountOf returns the Account in the records of a caller.

@@ -130,17 +130,12 @@ func (r *Refused) record(at time.Time, rules *policy.Policy, keys policy.Keys) r
 	if slices.ContainsFunc(r.parts, func(p policy.KeyPart) bool { return p == policy.KeyIP || p == policy.KeyIP64 || p == policy.KeySubnet }) {
 		address = rules.Owner(keys, &policy.Caller{IP: ip})
 	}
-	var network uint64
-	if r.From.Account == "" {
-		if addr, ok := clientip.Parse(r.From.IP); ok {
-			network = keys.Subnet(addr)
-		}
-	}
 	var account string
 	if r.showsAccount {
 		account = strings.Clone(strings.ToValidUTF8(r.From.Account, "\ufffd"))
 	}
-	return record{caller: r.Caller, address: address, network: network, values: values, owner: rules.Owner(keys, r.From), Refusal: Refusal{
+	wider := keys.Wider(r.From)
+	return record{caller: r.Caller, address: address, wider: wider, values: values, owner: rules.Owner(keys, r.From), Refusal: Refusal{
 		Reason: r.Reason, Bucket: r.Bucket, Route: strings.Clone(cmp.Or(string(r.Unlisted), r.Route)), IP: strings.Clone(ip), First: at,
 		Credential: strings.Clone(r.Credential), Application: strings.Clone(r.From.Application), Params: r.params(), Account: account,
 	}}

@@ -48,7 +48,7 @@ func countsAfterList(b model.Bucket) bool {
 // mayHoldSlotInVain reports whether a bucket can refuse a request that has taken a slot before. The manual lets the other
 // requests of a list find that slot occupied.
 func (s *schedule) mayHoldSlotInVain(r model.Request) bool {
-	if r.Action != model.Take || r.Mode == "all" || s.policy.ModeAll {
+	if r.Action != model.Take || r.Mode == "all" || s.policy.Mode == "all" {
 		return false
 	}
 	buckets := s.policy.BucketsOf(r)
@@ -172,6 +172,9 @@ func (s *schedule) block() {
 		s.product.blockNetwork(caller.IP, lasts)
 		s.model.BlockNetwork(caller.IP, lasts)
 		return
+	}
+	if s.oneIn(2) {
+		caller.Application = ""
 	}
 	s.note("block %s for %s", toJSON(caller), lasts)
 	s.product.blockCaller(caller, lasts)

@@ -10,6 +10,9 @@ import (
 	"slices"
 
 	"weir/httpfront/adminapi"
+	"weir/limiter"
+	"weir/limiter/customers"
+	"weir/policy"
 )
 
 // Block makes all nodes refuse a caller for some time.
@@ -37,7 +40,7 @@ Examples:
 
 Notes:
 
-Blocking an account covers its sessions, its bot, its admin API keys, the credentials that the policy declares, and bearer tokens that name no application. Add --application to block the tokens of one. Blocking an address or a network covers requests without an account. Blocking a param bans its value in every bucket whose key has it.
+Blocking an account covers all its credentials and applications, unless you name one. Blocking an address or a network covers requests without an account. Blocking a param bans its value in every bucket whose key has it.
 
 Accounts with the policy's bypass_flag pass any block. No block covers limits inside handlers, so let the requests of those handlers count in a route, too.`
 }
@@ -64,7 +67,7 @@ func (b *Block) Run(stdout io.Writer) error {
 		lines += line
 	}
 	text := fmt.Sprintf("%s is blocked until %s\n", b.subject(&b.Caller), endOf(found.Block))
-	return b.print(stdout, text+b.exception(&b.Caller)+describeUnreached(found.Unreached), lines)
+	return b.print(stdout, text+b.exception()+describeUnreached(found.Unreached), lines)
 }
 
 func (b *Block) blockParam(stdout io.Writer) error {
@@ -111,7 +114,7 @@ type Unblock struct {
 
 // Help implements kong.HelpProvider.
 func (*Unblock) Help() string {
-	return `Lifts what weir block with the same flags has blocked. If the block_for of a bucket blocks the caller, it prints the command that lifts that.
+	return `Lifts what weir block with the same flags has blocked. If another block or the block_for of a bucket still refuses the caller, it prints the command that lifts that.
 
 Example:
 
@@ -139,10 +142,11 @@ func (u *Unblock) Run(stdout io.Writer) error {
 		lines += line
 		was = was || found.Was
 	}
-	return u.print(stdout, u.subject(&u.Caller)+u.describe(was, new(search))+u.exception(&u.Caller)+warningsOf(found.Written), lines)
+	return u.print(stdout, u.subject(&u.Caller)+u.describe(was, new(search))+u.exception()+warningsOf(found.Written), lines)
 }
 
-// describe continues the name of the caller. It also names the blocks of block_for, which only a reset lifts.
+// describe continues the name of the caller. It also names the blocks that are left, and those of block_for, which only a
+// reset lifts.
 func (u *Unblock) describe(wasBlocked bool, s *search) string {
 	if u.JSON { // the text is not printed, so save the call
 		return ""
@@ -156,14 +160,50 @@ func (u *Unblock) describe(wasBlocked bool, s *search) string {
 		lift := u.withFlags(commandText("weir unblock").with("ip", found.Blocks[i].Network))
 		return text + " itself, but its network is; to lift that: " + printable(string(lift)) + "\n" + found.describePenalties()
 	}
+	if left := u.describeLeft(found); left != "" {
+		return text + left + found.describePenalties()
+	}
 	if penalties := found.describePenalties(); penalties != "" {
 		return text + " by an operator\n" + penalties
 	}
-	if err != nil || u.Application != "" {
+	if err != nil {
+		return text + "\nNot checked: other blocks, and those that the block_for of a bucket has started; weir why shows them\n"
+	}
+	if u.Application != "" {
 		return text + "\nNot checked: blocks that the block_for of a bucket has started; weir decide --action peek shows them\n"
 	}
 	return text + "\n"
 }
+
+// describeLeft continues the first line if other blocks of the account still refuse the caller, or some of its tokens.
+func (u *Unblock) describeLeft(found *reasons) string {
+	lift := func(flag, value string) string {
+		command := u.withFlags(commandText("weir unblock").with("account", u.Account).with(flag, value))
+		return "; to lift that: " + printable(string(command)) + "\n"
+	}
+	if u.Hash != "" && slices.ContainsFunc(found.Verdict.Refusals, isByBlock) {
+		return " itself, but another block refuses its requests, such as that of its account\n"
+	}
+	if !slices.Contains(u.kinds(), policy.CredentialBearer) {
+		return ""
+	}
+	var applications string
+	for _, b := range found.Blocks {
+		switch {
+		case b.Credential != policy.CredentialBearer:
+		case u.Application != "" && b.Application == "":
+			return " itself, but all bearer tokens of the account are" + lift("credential", b.Credential)
+		case u.Application == "" && b.Application != "":
+			applications += "The application " + printable(b.Application) + " stays blocked until " + endOf(b.Block) + lift("application", b.Application)
+		}
+	}
+	if applications == "" {
+		return ""
+	}
+	return " as a whole\n" + applications
+}
+
+func isByBlock(r customers.Refusal) bool { return r.Reason == limiter.ReasonBlocked }
 
 func (u *Unblock) unblockParam(stdout io.Writer) error {
 	ref, err := paramRef(u.Param, &u.Caller, &u.Credential)

@@ -83,12 +83,9 @@ func (c *Credential) subject(caller *Caller) string {
 }
 
 // exception names similar callers that the command does not change.
-func (c *Credential) exception(caller *Caller) string {
-	switch {
-	case caller.IP != "":
+func (c *Caller) exception() string {
+	if c.IP != "" {
 		return "This does not cover requests from there with an account\n"
-	case caller.Account != "" && len(c.kinds()) > 1:
-		return "This does not cover bearer tokens of applications; name one with --application ID\n"
 	}
 	return ""
 }

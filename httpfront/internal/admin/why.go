@@ -143,7 +143,7 @@ func (a *Admin) why(r *server.Request) server.Answer {
 	}
 	e.Refusals, e.Missing = collectRefusals(r.Context, a.Cluster, refusalsQuery, hashText(hash), a.Customers.Refusals(r.Context, hash))
 	shadows.Wait()
-	e.Blocks = a.blocksOf(callersOf(&who, e.Refusals, a.Limiter.Policy().Credentials), hash, networkOf(&who, e.Refusals))
+	e.Blocks = a.blocksOf(a.callersOf(&who, e.Refusals), hash, networkOf(&who, e.Refusals))
 	if who.Hash != "" {
 		e.Account = a.accountOf(hash, e)
 	}
@@ -256,12 +256,14 @@ func (a *Admin) hashOf(who *adminapi.Person) (uint64, error) {
 	return hash, nil
 }
 
-// callersOf returns the person with each credential. Refusals show the applications of its bearer tokens.
-func callersOf(p *adminapi.Person, refusals []customers.Refusal, declared []string) []policy.Caller {
+// callersOf returns the person with each credential. Refusals and the names of blocks show the applications of its
+// bearer tokens.
+func (a *Admin) callersOf(p *adminapi.Person, refusals []customers.Refusal) []policy.Caller {
 	if p.Account == "" {
 		return []policy.Caller{{IP: p.IP}}
 	}
 	var all []policy.Caller
+	declared := a.Limiter.Policy().Credentials
 	for _, credential := range append([]string{policy.CredentialSession, policy.CredentialBot, policy.CredentialAdminKey, policy.CredentialBearer}, declared...) {
 		all = append(all, policy.Caller{Account: p.Account, Credential: &credential})
 	}
@@ -269,6 +271,11 @@ func callersOf(p *adminapi.Person, refusals []customers.Refusal, declared []stri
 		known := slices.ContainsFunc(all, func(c policy.Caller) bool { return c.Application == r.Application })
 		if r.Credential == policy.CredentialBearer && !known {
 			all = append(all, policy.Caller{Account: p.Account, Credential: &r.Credential, Application: r.Application})
+		}
+	}
+	for _, b := range a.Cluster.Blocks() {
+		if name := a.Customers.History.Blocked(b.Caller); name.Account == p.Account && name.Application != "" {
+			all = append(all, policy.Caller{Account: p.Account, Credential: &name.Credential, Application: name.Application})
 		}
 	}
 	return all

@@ -11,7 +11,8 @@ var Credentials = []string{"session", "bot", "bearer", "admin_api_key", OwnCrede
 // OwnCredential is in the credentials of each policy.
 const OwnCredential = "api_key"
 
-// BlockCaller blocks one credential of an account, or else an address. It replaces an earlier block, so 0 ends that.
+// BlockCaller blocks one credential of an account, or else an address. A bearer without an application stands for all
+// applications. It replaces an earlier block, so 0 ends that.
 func (w *Weir) BlockCaller(c Caller, d time.Duration) { w.barred[callerKey(c)] = w.now.Add(d) }
 
 // BlockNetwork is BlockCaller for all callers without an account in the subnet of an address.
@@ -31,6 +32,10 @@ func (w *Weir) barredFor(c Caller) time.Duration {
 	rest := max(w.barred[callerKey(c)].Sub(w.now), 0)
 	if c.Account == "" {
 		rest = max(rest, w.barred[subnetKey(c.IP)].Sub(w.now))
+	}
+	if c.Credential == "bearer" {
+		c.Application = ""
+		rest = max(rest, w.barred[callerKey(c)].Sub(w.now))
 	}
 	return roundUp(rest)
 }
