@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"weir/cluster/txn"
@@ -68,6 +69,7 @@ func (l *Limiter) planOperation(p *engine.InForce, name string, request *policy.
 // conclude returns the decision, and records it.
 func (c *operationCall) conclude(p *engine.InForce, request *policy.OperationRequest) Decision {
 	plan := c.plan
+	c.foldTries()
 	refusal := c.refusal()
 	d := c.decision(refusal)
 	if plan.Action == policy.Take {
@@ -92,7 +94,9 @@ type operationCall struct {
 	params policy.Params
 
 	starts   txn.Txn // of the cooldowns
-	startsAt []int   // for each of its checks, the index in the plan
+	startsAt []int   // for each of its checks, the index in Checks
+
+	shownTries []int // the indexes of the rules whose tries stand in for their failures
 }
 
 // prepare makes the transactions of the plan. A started cooldown cannot be refunded, so a take only peeks at rules
@@ -109,13 +113,33 @@ func (c *operationCall) prepare() {
 		c.Each = true
 	}
 	c.starts.Each = true
-	for i, planned := range c.plan.Checks {
+	for _, planned := range c.plan.Checks {
 		if c.Action == leaky.TakeAll && planned.Rule.Kind == policy.CooldownStart {
 			c.starts.Checks = append(c.starts.Checks, planned.Check)
-			c.startsAt = append(c.startsAt, i)
+			c.startsAt = append(c.startsAt, len(c.Checks))
 			planned.Check.PeekOnly = true
 		}
 		c.Checks = append(c.Checks, planned.Check)
+		if planned.Tries != nil {
+			c.Checks = append(c.Checks, *planned.Tries)
+		}
+	}
+}
+
+// foldTries leaves one check and one outcome for each rule. Those of a lockout are about its failures, unless only its
+// tries refuse.
+func (c *operationCall) foldTries() {
+	for i, planned := range c.plan.Checks {
+		if planned.Tries == nil {
+			continue
+		}
+		hidden := i + 1
+		if c.Outcomes[i].Allowed && !c.Outcomes[i+1].Allowed {
+			hidden = i
+			c.shownTries = append(c.shownTries, i)
+		}
+		c.Checks = slices.Delete(c.Checks, hidden, hidden+1)
+		c.Outcomes = slices.Delete(c.Outcomes, hidden, hidden+1)
 	}
 }
 
@@ -146,7 +170,8 @@ func (c *operationCall) decision(at int) Decision {
 		if rule.Response != nil {
 			c.refuseFromTemplates(&d, at)
 		}
-		if rule.Effect != "" && c.plan.Action != policy.Peek {
+		isOfTries := slices.Contains(c.shownTries, at) // which may all be right
+		if rule.Effect != "" && c.plan.Action != policy.Peek && !isOfTries {
 			d.Effects = []string{rule.Effect}
 		}
 	}

@@ -67,6 +67,7 @@ type OperationPlan struct {
 type RuleCheck struct {
 	Rule  *OperationRule
 	Check leaky.Check
+	Tries *leaky.Check // nil unless the rule also counts tries, see [OperationRule.CountsTries]
 }
 
 // PlanOperation returns the checks that decide a request about an operation of the policy.
@@ -177,7 +178,7 @@ func (p *operationPlanner) checks(rules []*OperationRule) ([]RuleCheck, error) {
 			return nil, err
 		}
 		if p.isCounted(rule) {
-			checks = append(checks, RuleCheck{rule, check})
+			checks = append(checks, RuleCheck{rule, check, p.triesOf(rule)})
 		}
 	}
 	if needsOne && len(missing) == len(rules) {

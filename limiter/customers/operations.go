@@ -27,11 +27,16 @@ func (r *examiner) examineOperations(ctx context.Context) (limits []Standing, un
 			continue
 		}
 		rules = append(rules, rule)
-		peeks = append(peeks, &txn.Txn{Action: leaky.Peek, Checks: []leaky.Check{plan.Checks[0].Check}})
+		checks := []leaky.Check{plan.Checks[0].Check}
+		if tries := plan.Checks[0].Tries; tries != nil {
+			checks = append(checks, *tries)
+		}
+		peeks = append(peeks, &txn.Txn{Action: leaky.Peek, Checks: checks})
 	}
 	r.engine.Run(ctx, r.Policy, txn.Options{}, peeks...)
 	for i, peek := range peeks {
-		if s := r.standingIn(rules[i], req, &peek.Outcomes[0]); s.RetryAfter > 0 || s.Unread {
+		at := max(0, slices.IndexFunc(peek.Outcomes, func(o txn.Outcome) bool { return o.Exhausted() }))
+		if s := r.standingIn(rules[i], req, &peek.Outcomes[at]); s.RetryAfter > 0 || s.Unread {
 			limits = append(limits, s)
 		}
 	}

@@ -50,12 +50,12 @@ func (sv *Service) explain(ctx context.Context, records []record) []Refusal {
 	return refusals
 }
 
-// blockedFor returns how long operators still block the caller, the network or the param of a record.
+// blockedFor returns how long operators still block the caller of a record, alone or with others, or its param.
 func (sv *Service) blockedFor(p *engine.InForce, r *record, overridden map[uint64]Subject) time.Duration {
 	if p.Switches.DisableRateLimits {
 		return 0
 	}
-	wait := max(sv.engine.Cluster.Blocked(r.caller), sv.engine.Cluster.Blocked(r.network))
+	wait := max(sv.engine.Cluster.Blocked(r.caller), sv.engine.Cluster.Blocked(r.wider))
 	if s, ok := overridden[r.blockedBy]; ok {
 		wait = max(wait, sv.blockedUntil(s).Sub(sv.engine.Now()))
 	}
@@ -129,6 +129,10 @@ func (r *record) ruleCheck(p *policy.Policy) (check leaky.Check, ok bool) {
 	}
 	for _, rule := range p.OperationRules {
 		if rule.Label == r.Bucket {
+			if isOfTries := rule.Kind == policy.LockoutRule && check.Rule.Kind() != rule.Rule.Kind(); isOfTries {
+				check.Rule = rule.TriesRule()
+				return check, rule.CountsTries() && !p.Switches.TurnOff(rule)
+			}
 			if rule.Window() == check.Rule.Window() {
 				check.Rule = rule.Rule
 			}

@@ -1,0 +1,34 @@
+package policy
+
+import (
+	"time"
+
+	"weir/leaky"
+)
+
+// A lockout learns of a failure only after the guess, so guesses that arrive together would all pass it. So a lockout also
+// counts each try when it begins, in a quota with the same limit and subject. A success clears both.
+//
+// The window is short, because a try can stay counted without a failure: the handler may crash, and a full node or one of
+// an earlier release may not clear it. The two counts are separate, so up to limit-1 earlier failures add to the guesses.
+const triesWindow = 10 * time.Second
+
+// CountsTries reports whether the rule is a lockout that also counts tries. Without succeed, right guesses would use them up.
+func (r *OperationRule) CountsTries() bool { return r.Kind == LockoutRule && r.ClearedBySucceed }
+
+// TriesRule returns the rule of a lockout's tries. They never outlast its failures.
+func (r *OperationRule) TriesRule() leaky.Rule {
+	rule, _ := leaky.NewRule(leaky.Quota, r.Limit(), min(triesWindow, r.Window())) // both kinds have the same upper bounds
+	return rule
+}
+
+// triesOf returns the check of a rule's tries, or nil if the action concerns none.
+func (p *operationPlanner) triesOf(rule *OperationRule) *leaky.Check {
+	if !rule.CountsTries() || p.action == Fail {
+		return nil
+	}
+	quota := *rule
+	quota.Kind = QuotaRule                      // a part of the key
+	first, key, _ := p.key(&quota, triesWindow) // the lockout's own key had no error
+	return new(p.keys.check(p.keys.hashSubject(first), key, p.subject.isInvented(rule.Key), rule.TriesRule(), 0))
+}
