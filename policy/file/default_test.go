@@ -142,8 +142,13 @@ func TestDefaultWarnings(t *testing.T) {
 		"GET /stickers/:sticker_id/source :user_id",
 		"POST /voice/channels/:channel_id/entrance-sound :user_id",
 	}
+	for i, operation := range []string{"get_desktop_handoff", "complete_desktop_handoff"} {
+		if w := warnings[len(warnings)-2+i]; !strings.HasPrefix(w.Text, `rule "`+operation+`/failures" counts whole addresses`) {
+			t.Errorf("the warning of %s: %q", operation, w.Text)
+		}
+	}
 	// The first warning is that the file lacks effect.
-	if warnings = warnings[1:]; len(warnings) != len(want) {
+	if warnings = warnings[1 : len(warnings)-2]; len(warnings) != len(want) {
 		t.Fatalf("%d warnings, want %d: %v", len(warnings), len(want), warnings)
 	}
 	lines := strings.Split(string(p.Source()), "\n")

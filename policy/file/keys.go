@@ -70,7 +70,12 @@ func (r *reader) bucketKey(b *policy.Bucket, v *value, f fields) {
 	if b.Scope == policy.ScopeShared && slices.Contains(b.Parts(), policy.KeyCaller) {
 		report(f["scope"].line, "%s counts each caller separately, and scope: shared only changes a header; to share it, write a key without caller, such as key: [params.org]", v.name)
 	}
-	if slices.Contains(b.Key, policy.KeyIP) {
+	r.warnOfWholeAddresses(b.Key, v, f)
+}
+
+// warnOfWholeAddresses warns of a bucket or a rule whose key has the part ip.
+func (r *reader) warnOfWholeAddresses(key []policy.KeyPart, v *value, f fields) {
+	if slices.Contains(key, policy.KeyIP) {
 		r.warn(f["key"].line, "%s counts whole addresses, and one IPv6 client has billions; write ip64, which is the same for IPv4", v.name)
 	}
 }

@@ -59,6 +59,7 @@ func (r *reader) operationRule(o *policy.Operation, v *value) *policy.OperationR
 		return nil
 	}
 	key, params := r.key(r.required(v, f, "key", "account"), 1, ruleParts)
+	r.warnOfWholeAddresses(key, v, f)
 	rule := &policy.OperationRule{
 		Operation:        o.Name,
 		Name:             v.key,
