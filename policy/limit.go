@@ -70,8 +70,8 @@ func (k Keys) CheckAt(l *Limit, at, now time.Time) (leaky.Check, error) {
 	if l.Group == "" {
 		subject = len(key)
 	}
-	key = binary.BigEndian.AppendUint64(key, uint64(rule.Traits().KeyWindow(rule.Window())))
-	check := k.check(k.hashSubject(key[:subject]), key, true, rule, 0)
+	key = binary.BigEndian.AppendUint64(key, uint64(l.keyWindow(rule)))
+	check := k.check(k.hashSubject(key[:subject]), key, true, rule, l.formerWindow(rule))
 	check.Cost = min(l.Cost, leaky.MaxCost)
 	if check.Wait, check.Until, err = l.delays(); err != nil {
 		return leaky.Check{}, err
@@ -84,6 +84,16 @@ func (k Keys) CheckAt(l *Limit, at, now time.Time) (leaky.Check, error) {
 		setPeriod(&check, period.Zoned(), end, end, now)
 	}
 	return check, nil
+}
+
+// keyWindow returns what the key of the limit's count has for its window. With a burst, the window of the rule is the time
+// in which the burst drains. That changes with the limit, so each limit would get a count of its own.
+func (l *Limit) keyWindow(rule leaky.Rule) time.Duration {
+	if l.Burst == 0 {
+		return rule.Traits().KeyWindow(rule.Window())
+	}
+	window, _ := ParseWindow(l.Window) // the rule was made from it
+	return window
 }
 
 // rule returns the rule of the limit, and sets its period if it has one.
