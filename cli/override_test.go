@@ -79,9 +79,14 @@ org=acme  launch  monthly +10000            2026-01-04 00:00 UTC  anna (unverifi
 	const left = `CUSTOMER  NAME  CHANGES                   UNTIL                 BY                 SET                   REASON
 org=acme  -     no plan, zone Asia/Tokyo  2027-01-03 15:00 UTC  anna (unverified)  2026-01-01 00:00 UTC
 `
+	same(t, "a gift without a name", c.run("override set --param org=acme --extra monthly=10,000"),
+		"2 weir: NODE: HTTP 400: name: this would replace the override without a name (plan PRO, billing day 15); "+
+			"to add to that, give this one a name; to replace it, remove it first; see --name, and weir override remove\n")
+	c.run("override remove --param org=acme")
+	c.run("override set --param org=acme --flag PRO --for 1d")
 	c.run("override remove --param org=acme --name launch")
 	same(t, "replace", withoutEffect(c.run("override set --param org=acme --no-flags --zone Asia/Tokyo --until 2027-01-04 --by anna")),
-		"0 The override of org=acme is set. It replaces: plan PRO, billing day 15\n"+inMemory+"\n"+left)
+		"0 The override of org=acme is set. It replaces: plan PRO\n"+inMemory+"\n"+left)
 	same(t, "list", c.run("override list"), "0 "+left)
 	same(t, "another name", c.run("override remove --param org=acme --name launch"), "1 There was no override \"launch\" of org=acme\n\n"+left)
 	same(t, "remove", withoutEffect(c.run("override remove --param org=acme")), "0 The override of org=acme is removed\n"+inMemory)

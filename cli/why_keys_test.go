@@ -22,10 +22,10 @@ func TestWhyUsesTheOverridesOfAPlaceholder(t *testing.T) {
 	const request = `{"route":"GET /shops/:shop","params":{"shop":"42"},"caller":{"account":"7"}}`
 	c.DecideMany(2, request)
 	c.expectLimited("--account 7", request, true)
-	c.run("override set --param shop=42 --extra orders::shop=100000")
+	c.run("override set --param shop=42 --name deal --extra orders::shop=100000")
 	c.Clock.Advance(time.Second)
 	c.expectLimited("--account 7", request, false)
-	c.run("override set --param shop=42 --limit orders::shop=0")
+	c.run("override set --param shop=42 --name deal --limit orders::shop=0")
 	c.Clock.Advance(time.Hour)
 	c.Decide(request)
 	c.expectLimited("--account 7", request, true)

@@ -90,7 +90,7 @@ func (o *OverrideSet) Run(stdout io.Writer) error {
 	var found adminapi.OverridesSet
 	line, err := o.changeOverrides(o.sign(overridesPath, nil), request, &found)
 	if err != nil {
-		return o.withCheck(err, o.listCommand())
+		return o.withCheck(o.suggestName(err), o.listCommand())
 	}
 	outcome := "is set"
 	for _, j := range before.Overrides {

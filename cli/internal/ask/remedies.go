@@ -37,3 +37,11 @@ func (d *Decide) suggestFlag(err error) error {
 	}
 	return err
 }
+
+// suggestName adds the flag and the command for an override that needs a name.
+func (o *OverrideSet) suggestName(err error) error {
+	if p, ok := errors.AsType[*problem](err); ok && p.Field == "name" && o.Name == "" {
+		return fmt.Errorf("%w; see --name, and weir override remove", err)
+	}
+	return err
+}

@@ -38,7 +38,8 @@ buckets:
   all:     {limit: 9, window: 1h, key: []}
 routes:
   GET /orgs/:org: [monthly, fixed]
-  GET /both/:org: [monthly, user]
+  GET /both/:org: [fixed, user]
+  GET /hourly/:org: [fixed, rolling]
 allowances:
   greet: {r: {kind: bucket, key: account, limit: 9, window: 9s}}
 `
@@ -95,7 +96,7 @@ func TestHistoryHasOverridesAndImports(t *testing.T) {
 	n.do("root", "POST /v1/overrides?by=billing", `{`+acme+`,"flags":["PRO"],"reason":"contract 17"}`)
 	same(t, "the first", n.do("sam", "GET /v1/history?param=org=acme", ""),
 		`{"changes":[{"at":"2026-01-01T00:00:00Z","action":"set","after":"plan PRO","by":"billing","reason":"contract 17"}]}`)
-	n.do("anna", "POST /v1/overrides?dry_run=true", `{`+acme+`,"billing_day":2}`)
+	n.do("anna", "POST /v1/overrides?dry_run=true", `{`+acme+`,"flags":["PRO"],"billing_day":2}`)
 	n.do("anna", "POST /v1/overrides", `[{`+acme+`,"flags":["PRO"],"reason":"contract 17"},{"params":{"org":"globex"},"flags":[]}]`)
 	n.do("anna", "POST /v1/overrides", `[{`+acme+`,"flags":[]}]`)
 	n.do("sam", "POST /v1/overrides", `{`+acme+`,"name":"trial","limits":{"monthly":7},"for":"3d"}`)

@@ -52,6 +52,10 @@ func (a *Admin) setOverrides(r *server.Request) server.Answer {
 	for i := 0; origin.Verified && i < len(list); i++ {
 		list[i].By = origin.By
 	}
+	isPreview := dryRun && showsEffect // it shows the loss instead
+	if err == nil && !origin.Import && !isPreview {
+		err = a.Customers.CheckUnnamed(&list[0])
+	}
 	ctx := history.WithOrigin(r.Context, origin)
 	var foreseen *preview.Effect
 	if err == nil && showsEffect {

@@ -1,0 +1,41 @@
+package customers
+
+import "weir/internal/records/override"
+
+// CheckUnnamed returns a *[policy.FieldError] if an override without a name would take something away from the one that it
+// replaces. Whoever leaves out the name most likely means to add to the customer's plan.
+func (sv *Service) CheckUnnamed(next *Override) error {
+	if next.Name != "" {
+		return nil
+	}
+	stored := sv.findOverride(next.Subject, "")
+	if stored == nil || !loses(stored, next) {
+		return nil
+	}
+	return fieldError("name", "this would replace the override without a name (%s); to add to that, give this one a name; "+
+		"to replace it, remove it first", override.Summarize(stored, nil))
+}
+
+// loses reports whether the next override lacks a setting of the stored one, or ends although that does not.
+func loses(stored, next *Override) bool {
+	switch {
+	case stored.Flags != nil && next.Flags == nil:
+	case lacksBucket(stored.Limits, next.Limits):
+	case lacksBucket(stored.Extra, next.Extra):
+	case stored.BillingDay != 0 && next.BillingDay == 0:
+	case stored.Zone != "" && next.Zone == "":
+	case stored.Until.IsZero() && !next.Until.IsZero():
+	default:
+		return false
+	}
+	return true
+}
+
+func lacksBucket(stored, next map[string]int64) bool {
+	for bucket := range stored {
+		if _, ok := next[bucket]; !ok {
+			return true
+		}
+	}
+	return false
+}
