@@ -20,13 +20,13 @@ func TestPreviewSaysFromWhenANewlyReportedBucketCanBeChecked(t *testing.T) {
 		"and customers without a request since report was added are not listed; " +
 		"it can be checked from 2026-02-20 03:00 UTC\n"
 	same(t, "after the edit", c.run("policy preview", lower), unchecked)
-	same(t, "the list", c.run("usage"), "0 No count is listed for the running period\n")
 
 	if err := c.Nodes[0].Close(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	c = startStored(t, oneQuota, dir, c.Clock)
 	same(t, "after a restart", c.run("policy preview", lower), unchecked)
+	same(t, "the list", c.firstLine("usage"), "1 No count is listed for the running period")
 	c.on("02-21")
 	same(t, "after that date", c.firstLine("policy preview "+lower), "0 No customer would be locked out")
 }

@@ -87,6 +87,11 @@ func (sv *Service) Usage(ctx context.Context, q UsageQuery) (*UsageList, error) 
 	if list.Waiting == 0 {
 		list.mayLack(sv.engine.LearnGaps(ctx))
 	}
+	for _, b := range r.Policy.Buckets {
+		if q.needsNamesOf(b) && sv.engine.IsReportedLate(b, q.Previous) {
+			list.ReportedLate = append(list.ReportedLate, b.Name)
+		}
+	}
 	list.rank(q.Top)
 	if list.Len() == 0 {
 		list.parts = q.parts(r.Policy.Policy)
@@ -149,10 +154,13 @@ func (q *UsageQuery) parts(p *policy.Policy) (parts []string) {
 
 // needsNames reports whether the query may select a counter that only its name leads to.
 func (q *UsageQuery) needsNames(p *policy.Policy) bool {
-	if len(q.Subjects) == 0 || q.Previous {
-		return true
-	}
-	return slices.ContainsFunc(p.Buckets, func(b *policy.Bucket) bool { return q.selects(b) && !engine.HasPlainKey(b) })
+	return slices.ContainsFunc(p.Buckets, q.needsNamesOf)
+}
+
+// needsNamesOf is needsNames for one bucket.
+func (q *UsageQuery) needsNamesOf(b *policy.Bucket) bool {
+	isLookUp := len(q.Subjects) > 0 && !q.Previous && engine.HasPlainKey(b)
+	return q.selects(b) && !isLookUp
 }
 
 // room returns for how many rows a list should have room, if so many counters have names. A list that grew

@@ -29,6 +29,9 @@ type UsageList struct {
 	// Unconfirmed has the living members whose names have not arrived in time. Each adds one to Waiting.
 	Unconfirmed []string
 
+	// ReportedLate has the buckets that may lack customers, because the period may have begun before report was added.
+	ReportedLate []string
+
 	policy    *policy.Policy
 	overrides *override.Index
 	ended     map[Subject][]records.Record // of overrides that previous periods may have had

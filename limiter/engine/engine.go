@@ -55,8 +55,9 @@ type Engine struct {
 	gaps    sync.Map // of gap, by the key of its record
 	noted   sync.Map // the keys of the gaps whose records are on their way
 
-	losses   lossWatch // only for TidyNames
-	unlisted sync.Map  // of time.Time, by bucket; see UnlistedUntil
+	losses      lossWatch // only for TidyNames
+	unlisted    sync.Map  // of time.Time, by bucket; see UnlistedUntil
+	lateReports sync.Map  // of time.Time, by the key of the record; see IsReportedLate
 
 	executors sync.Pool // of *txn.Executor
 	store     txn.Store // only for Lacks; each executor has its own

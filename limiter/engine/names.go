@@ -43,6 +43,8 @@ func (e *Engine) watchNames() {
 			switch {
 			case strings.HasPrefix(r.Key, unlistedPrefix):
 				e.watchUnlisted(r)
+			case strings.HasPrefix(r.Key, lateReportPrefix):
+				e.watchLateReport(r)
 			case strings.HasPrefix(r.Key, gapPrefix):
 				e.watchGap(r)
 			case !r.Removed:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"weir/internal/records"
@@ -77,8 +78,10 @@ func (e *Engine) Gaps(previous bool) (buckets []string) {
 func (e *Engine) DismissGaps(ctx context.Context) (int, error) {
 	e.gather(ctx, e.Cluster.QueryTimeout(), e.DropsBacklog()) // a gap that comes too late is still reported after the dismissal
 	var batch []records.Record
-	for key := range e.gaps.Range {
-		batch = append(batch, records.Record{Table: records.Names, Key: key.(string), Removed: true})
+	for _, known := range []*sync.Map{&e.gaps, &e.lateReports} {
+		for key := range known.Range {
+			batch = append(batch, records.Record{Table: records.Names, Key: key.(string), Removed: true})
+		}
 	}
 	if batch == nil {
 		return 0, nil

@@ -15,6 +15,10 @@ import (
 // Only a reload leaves the record. A node that starts with the edit does not know the policy that it had before.
 const unlistedPrefix = gapPrefix + "unlisted "
 
+// A second record makes lists of usage incomplete. It lasts one period longer, for the list of the previous period, and an
+// operator can dismiss it without making previews trust the names.
+const lateReportPrefix = gapPrefix + "late report "
+
 // UnlistedUntil returns until when a reported bucket may have running counts without names, or zero if it has none.
 func (e *Engine) UnlistedUntil(b *policy.Bucket, now time.Time) time.Time {
 	value, _ := e.unlisted.Load(b.Name)
@@ -32,11 +36,39 @@ func (e *Engine) noteUnlisted(before, after *policy.Policy, now time.Time) {
 		if !becomesReported || !b.KeepsCountsOf(was) {
 			continue
 		}
-		length := b.Period.Length() // requests may have brought any billing day
-		until := now.Add(length + min(length, calendar.LongestShift))
+		until := now.Add(longestPeriod(b))
 		e.unlisted.Store(b.Name, until)
 		e.Cluster.RecordSync().Note(records.Record{Table: records.Names, Key: unlistedPrefix + b.Name, Expires: until, Urgent: true})
+
+		late := records.Record{Table: records.Names, Key: lateReportPrefix + b.Name, Expires: until.Add(longestPeriod(b)), Urgent: true}
+		e.lateReports.Store(late.Key, late.Expires)
+		e.Cluster.RecordSync().Note(late)
 	}
+}
+
+// longestPeriod returns how long a period of the bucket can run on. Requests may have brought any billing day.
+func longestPeriod(b *policy.Bucket) time.Duration {
+	length := b.Period.Length()
+	return length + min(length, calendar.LongestShift)
+}
+
+// IsReportedLate reports whether the running periods of a reported bucket may have begun before it was reported, or whether
+// the previous ones may have.
+func (e *Engine) IsReportedLate(b *policy.Bucket, previous bool) bool {
+	value, _ := e.lateReports.Load(lateReportPrefix + b.Name)
+	until, _ := value.(time.Time)
+	if !previous {
+		until = until.Add(-longestPeriod(b))
+	}
+	return until.After(e.Now())
+}
+
+func (e *Engine) watchLateReport(r records.Record) {
+	if r.Removed {
+		e.lateReports.Delete(r.Key)
+		return
+	}
+	e.lateReports.Store(strings.Clone(r.Key), r.Expires)
 }
 
 func (e *Engine) watchUnlisted(r records.Record) {

@@ -192,6 +192,10 @@ func (a *Admin) readUsage(ctx context.Context, q limiter.UsageQuery) (*usageList
 		list.incomplete = append(list.incomplete, fmt.Sprintf("%s could not be read, because a node did not answer or is full; see weir status", english.Plural(int64(counts.Unread), "count")))
 	}
 	list.incomplete = append(list.incomplete, a.missingNames(q, counts.Waiting-len(counts.Unconfirmed))...)
+	for _, bucket := range counts.ReportedLate {
+		list.incomplete = append(list.incomplete, fmt.Sprintf("customers of %q without a request since report was added are not listed; "+
+			"see weir dismiss", bucket))
+	}
 	return list, nil
 }
 
