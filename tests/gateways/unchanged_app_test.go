@@ -18,10 +18,10 @@ import (
 
 const unchangedAppPage = docs + "recipes/unchanged-app.md"
 
-// startWiki starts nginx and weir proxy as the recipe says, before an application that redirects after a right password.
+// startWiki starts nginx and weir proxy as the recipe says, before an application that redirects after every password.
 func startWiki(t *testing.T) *proxied {
 	app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.RawQuery == "right" {
+		if r.URL.Path == "/login" {
 			w.WriteHeader(http.StatusFound)
 		}
 	}))
@@ -37,12 +37,12 @@ func startWiki(t *testing.T) *proxied {
 	return p
 }
 
-func TestUnchangedApplicationCountsOnlyWrongPasswords(t *testing.T) {
+func TestUnchangedApplicationLimitsWrongPasswordsThatItRedirects(t *testing.T) {
 	t.Parallel()
 	p := startWiki(t)
-	same(t, "right passwords", p.logIn(20, "right"), "map[302:7]")
-	same(t, "wrong ones", p.logIn(20, "wrong"), "map[200:5 429:2]")
-	same(t, "another visitor's", p.logIn(21, "wrong"), "map[200:5 429:2]")
+	same(t, "wrong passwords", p.logIn(20, "wrong"), "map[302:7]")
+	same(t, "further ones", p.logIn(20, "wrong"), "map[302:3 429:4]")
+	same(t, "another visitor's right ones", p.logIn(21, "right"), "map[302:7]")
 
 	resp, body := p.ask(p.host(20), p.proxy, "POST", "/login?wrong")
 	same(t, "the refusal's type", resp.Header.Get("Content-Type"), "text/plain; charset=utf-8")
@@ -85,8 +85,7 @@ func TestPolicyCheckPrintsWhatTheRecipeExplains(t *testing.T) {
 		folder := filepath.Dir(tempFile(t, "limits.yaml", rules))
 		return shell(t, folder, fmt.Sprintf("%q policy check limits.yaml 2>&1; echo status $?", nodetest.Program(t)))
 	}
-	note, _, _ := strings.Cut(nodetest.Block(t, unchangedAppPage, "note"), "…")
-	if printed := check(rules); !strings.Contains(printed, note) || !strings.HasSuffix(printed, "status 0\n") {
+	if printed := check(rules); strings.Contains(printed, "note:") || !strings.HasSuffix(printed, "status 0\n") {
 		t.Errorf("the policy: %s", printed)
 	}
 	if printed := check(strings.Replace(rules, "\nmode: all", "\n", 1)); !strings.Contains(printed, "mode: all") {

@@ -1,7 +1,10 @@
 """Each user gets a count wherever Flask or FastAPI authenticates, or else one warning names the remedy."""
 
 import re
+import threading
+from collections import Counter
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -132,6 +135,22 @@ def test_lockout_hides_the_right_password(weir: Client) -> None:
     guesses = [answer("wrong") for _ in range(100)]
     assert answer("right") == guesses[-1]
     assert checked == ["right"] + ["wrong"] * 5
+
+
+@pytest.mark.parametrize(("password", "expected"), [("wrong", {401: 5, 429: 95}), ("right", {200: 100})])
+def test_lockout_of_concurrent_passwords(weir: Client, password: str, expected: dict[int, int]) -> None:
+    all_are_checked = threading.Barrier(100, timeout=PATIENCE)
+
+    def is_right(_: str, password: str) -> bool:
+        all_are_checked.wait()
+        return password == "right"
+
+    app, auth = flask.Flask(__name__), HTTPBasicAuth()
+    run_example("passwords", auth=auth, weir=weir, request=flask.request, abort=flask.abort, is_right=is_right)
+    app.get("/")(auth.login_required(lambda: ""))
+    with ThreadPoolExecutor(100) as pool:
+        answers = pool.map(lambda _: app.test_client().get("/", auth=("ann", password)).status_code, range(100))
+        assert Counter(answers) == expected
 
 
 def test_stranger_spends_nothing_of_an_organisation(weir: Client) -> None:
