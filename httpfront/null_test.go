@@ -14,7 +14,7 @@ import (
 
 const nullRules = `version: 1
 buckets:
-  plain: {limit: 100000, period: month, key: [account], report: true}
+  plain: {limit: 100000, period: hour, key: [account], report: true}
   tokens: {limit: 100000, window: 1d, key: [params.org], counts: costs.tokens}
 routes: {GET /plain: [plain, tokens]}
 allowances: {greet: {r: {kind: lockout, key: account, limit: 999, window: 1h}}}

@@ -51,7 +51,7 @@ func TestEmptyCollectionsMayHaveEitherBracket(t *testing.T) {
 		{route + `"params":{"a":[]}`, unchanged, "a string is wanted, not an array"},
 	} {
 		for _, form := range []string{`{…}`, `[{…}]`, `{…,"email":null}`} { // only the strict reader reads null
-			decide(`[{` + route + `"action":"reset"},{"route":"GET /b"},{"route":"GET /b"}]`)
+			decide(`[{"buckets":["b"],"action":"reset"},{"route":"GET /b"},{"route":"GET /b"}]`)
 			body := strings.Replace(form, "…", c.fields, 1)
 			_, detail, _ := strings.Cut(decide(body), `"detail":"`)
 			detail, _, _ = strings.Cut(detail, `"`)

@@ -18,12 +18,12 @@ func (n team) changesInLog() string {
 
 func TestEveryFormOfAResetIsLoggedAlike(t *testing.T) {
 	const (
-		byRoute   = `{"action":"reset","route":"GET /orgs/:org",` + acme + `}`
+		byRoute   = `{"action":"reset","route":"GET /hourly/:org",` + acme + `}`
 		check     = `{"action":"reset","checks":[{"key":"k","limit":1,"window":"1h"}]}`
 		operation = `{"action":"reset","subject":{"account":"7"}}`
 	)
 	for _, c := range []struct{ request, usual, other string }{
-		{"POST /v1/decide", byRoute, `{"action":"reset","method":"GET","path":"/orgs/acme"}`},
+		{"POST /v1/decide", byRoute, `{"action":"reset","method":"GET","path":"/hourly/acme"}`},
 		{"api POST /v1/check?by=anna", check, "[" + check + `,{"action":"reset"}]`},
 		{"api POST /v1/allowances/greet?by=anna", operation, "[" + operation + `,{"action":"reset"}]`},
 	} {
@@ -39,10 +39,10 @@ func TestEveryFormOfAResetIsLoggedAlike(t *testing.T) {
 func TestSupportResetsNoPathThatNamesTwoCustomers(t *testing.T) {
 	const rules = `version: 1
 buckets:
-  monthly: {limit: 50, period: month, key: [params.org]}
-  pages: {limit: 50, period: month, key: [params.org, route]}
+  hourly: {limit: 50, period: hour, key: [params.org]}
+  pages: {limit: 50, period: hour, key: [params.org, route]}
 routes:
-  GET /orgs/:org/search: [monthly, pages]
+  GET /orgs/:org/search: [hourly, pages]
   GET /orgs/:org/:page: [pages]
   ANY /files/:org/*: [pages]
   "*": []
