@@ -39,16 +39,19 @@ func TestBlockCoversTheCredentialsOfAnAccount(t *testing.T) {
 		return "; to lift that: weir " + strings.Join(admin("unblock", "--account", "1001", flag, value), " ") + "\n"
 	}
 	command(admin("block", "--account", "1001", "--credential", "bearer", "--for", "1h")...)
-	expect(t, exitOK, "Account 1001 (bearer 7) was not blocked itself, but all bearer tokens of the account are"+lift("--credential", "bearer"), "",
+	expect(t, exitOK, "Account 1001 (bearer 7) was not blocked itself, but all bearer tokens of the account are"+
+		lift("--credential", "bearer"), "",
 		admin("unblock", "--account", "1001", "--application", "7")...)
 	same(t, "refused", refused(), tokens)
 
 	// The application 8 has sent no request, so only its block names it.
-	expect(t, exitOK, "Account 1001 (bearer 8) is blocked until 2026-01-03 00:00:00 UTC\n", "", admin("block", "--account", "1001", "--application", "8", "--for", "2d")...)
-	expect(t, exitOK, "Account 1001 is no longer blocked as a whole\nThe application 8 stays blocked until 2026-01-03 00:00:00 UTC"+lift("--application", "8"), "",
-		admin("unblock", "--account", "1001")...)
+	expect(t, exitOK, "Account 1001 (bearer 8) is blocked until 2026-01-03 00:00:00 UTC\n", "",
+		admin("block", "--account", "1001", "--application", "8", "--for", "2d")...)
+	expect(t, exitOK, "Account 1001 is no longer blocked as a whole\nThe application 8 stays blocked until 2026-01-03 00:00:00 UTC"+
+		lift("--application", "8"), "", admin("unblock", "--account", "1001")...)
 	same(t, "refused", refused(), "")
-	expect(t, exitOK, "Account 1001 (bearer 8) is no longer blocked\n"+penaltiesUnchecked, "", admin("unblock", "--account", "1001", "--application", "8")...)
+	expect(t, exitOK, "Account 1001 (bearer 8) is no longer blocked\n"+penaltiesUnchecked, "",
+		admin("unblock", "--account", "1001", "--application", "8")...)
 
 	command(admin("block", "--account", "1001", "--application", "7", "--for", "1h")...)
 	same(t, "refused", refused(), `"credential":"bearer","application":"7" `)

@@ -220,10 +220,12 @@ func TestEffectSaysWhatItAssumes(t *testing.T) {
 	c := startReporting(t)
 	c.Decide(`{"buckets":["team"],"params":{"team":"a"},"action":"charge","cost":12}`)
 	effectOf := func(args string) string { return strings.Split(c.run(args), "\n\n")[1] + "\n" }
-	same(t, "an extra", effectOf("override set --param team=a --name deal --extra team=1 --until period-end"), `BUCKET  USED  BEFORE  AFTER  EFFECT
+	same(t, "an extra", effectOf("override set --param team=a --name deal --extra team=1 --until period-end"),
+		`BUCKET  USED  BEFORE  AFTER  EFFECT
 team      12      10     11  still refused (assumed)
 `+assumedNote+"team=a is refused now by bucket team, unless its requests bring a higher limit\n")
-	same(t, "a limit beats those of requests", effectOf("override set --param team=a --name deal --limit team=5"), `BUCKET  USED  BEFORE  AFTER  EFFECT
+	same(t, "a limit beats those of requests", effectOf("override set --param team=a --name deal --limit team=5"),
+		`BUCKET  USED  BEFORE  AFTER  EFFECT
 team      12      11      5  still refused
 team=a is refused now by bucket team, until 2026-02-01 00:00 UTC
 `)

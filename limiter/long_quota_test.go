@@ -25,7 +25,8 @@ routes: {"GET /:org": `+route+`}`)}))
 }
 
 func decidePath(s *limitertest.Nodes, action string) (limiter.Decision, error) {
-	return s.Next().Decide(s.T.Context(), &policy.Request{Action: action, Method: "GET", Path: "/acme", Caller: policy.Caller{Account: "ann"}})
+	request := policy.Request{Action: action, Method: "GET", Path: "/acme", Caller: policy.Caller{Account: "ann"}}
+	return s.Next().Decide(s.T.Context(), &request)
 }
 
 // spentOnPath returns the units in each bucket of the route.

@@ -30,7 +30,8 @@ allowances:
 }
 
 func (s loginNodes) sendTo(l *limiter.Limiter, action string) limiter.Decision {
-	d, err := l.Operate(s.T.Context(), "log_in", &policy.OperationRequest{Action: action, Subject: policy.Subject{Account: "ann", IP: "192.0.2.1"}})
+	request := policy.OperationRequest{Action: action, Subject: policy.Subject{Account: "ann", IP: "192.0.2.1"}}
+	d, err := l.Operate(s.T.Context(), "log_in", &request)
 	same(s.T, action, err, nil)
 	return d
 }

@@ -194,7 +194,8 @@ func (u *Unblock) describeLeft(found *reasons) string {
 		case u.Application != "" && b.Application == "":
 			return " itself, but all bearer tokens of the account are" + lift("credential", b.Credential)
 		case u.Application == "" && b.Application != "":
-			applications += "The application " + printable(b.Application) + " stays blocked until " + endOf(b.Block) + lift("application", b.Application)
+			applications += "The application " + printable(b.Application) + " stays blocked until " + endOf(b.Block) +
+				lift("application", b.Application)
 		}
 	}
 	if applications == "" {

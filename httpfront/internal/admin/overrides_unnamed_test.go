@@ -28,7 +28,9 @@ func TestOverrideWithoutANameTakesNothingAway(t *testing.T) {
 		call("POST", "/v1/overrides", `{"params":{"org":"a"},`+c.stored+"}")
 		before := call("GET", "/v1/overrides", "")
 		next := `{"params":{"org":"a"},` + c.next + "}"
-		isAccepted := func(query, body string) bool { return strings.HasPrefix(call("POST", "/v1/overrides"+query, body), `{"added"`) }
+		isAccepted := func(query, body string) bool {
+			return strings.HasPrefix(call("POST", "/v1/overrides"+query, body), `{"added"`)
+		}
 		if c.kept == "" {
 			same(t, next, isAccepted("", next), true)
 			continue
