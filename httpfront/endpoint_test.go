@@ -45,6 +45,7 @@ var served = []string{
 	"GET /v1/cluster admin admin",
 	"GET /v1/activity admin admin",
 	"GET /v1/top admin admin",
+	"POST /v1/key-hash admin admin",
 	"POST /v1/why admin admin",
 	"POST /v1/inspect admin admin",
 	"GET /v1/policy admin admin",
@@ -133,6 +134,8 @@ func askOf(method, path string) (ask, body string) {
 		return path, `{"account":"2"}`
 	case "/v1/policy/preview":
 		return path, `{"policy":"version: 1"}`
+	case "/v1/key-hash":
+		return path, `{"key":"k"}`
 	case "/v1/dismiss":
 		return path, `{}`
 	case "/v1/purge":

@@ -119,6 +119,7 @@ func (a *Admin) Endpoints() []server.Endpoint {
 		support(get("/v1/history", server.RoleOverrides, a.readyGet(a.listHistory))),
 		support(get("/v1/usage", server.RoleOverrides, a.readyGet(a.listUsage))),
 		support(get("/v1/customers", server.RoleAdmin, a.readyGet(a.findCustomers))),
+		support(post("/v1/key-hash", hashKey)),
 		support(post("/v1/why", server.WhenReady(a.Ready, a.why))),
 		post("/v1/inspect", server.WhenReady(a.Ready, a.inspect)),
 		raw("/v1/policy", server.RoleAdmin, a.showPolicy),
