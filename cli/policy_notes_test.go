@@ -78,7 +78,8 @@ routes: {GET /a: [minute, second], GET /b: [minute, second]}
 		`list "second" first, or write mode: all` + "\n"
 	for _, tt := range []struct{ old, new, want string }{
 		{"", "", note},
-		{"window: 1m", "period: day", note},
+		{"window: 1m", "period: hour", note},
+		{"window: 1m", "period: day", ""},
 		{"window: 1s", "hold: 10s", note},
 		{"[minute, second]", "[second, minute]", ""},
 		{"version: 1", "version: 1\nmode: all", ""},

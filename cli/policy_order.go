@@ -18,6 +18,9 @@ func noteOrder(w io.Writer, path string, p *policy.Policy) {
 	noted := map[[2]*policy.Bucket]bool{}
 	for _, route := range preview.RoutesOf(p) {
 		buckets := spendingBuckets(route)
+		if p.SparesQuota(buckets) {
+			continue
+		}
 		for i, first := range buckets {
 			for _, second := range buckets[i+1:] {
 				pair := [2]*policy.Bucket{first, second}

@@ -64,9 +64,9 @@ func costOf(p *policy.Policy, route *policy.Route) (slowest routeCost) {
 		}
 		if cost := costOfPlan(&plan); len(cost.groups) > len(slowest.groups) {
 			slowest = cost
+			slowest.all = p.TakeAll || p.SparesQuota(plan.Buckets)
 		}
 	}
-	slowest.all = p.TakeAll
 	return slowest
 }
 
