@@ -63,7 +63,7 @@ func (*commandLine) Help() string {
 	# Show what a caller has left, give units back, or restore the whole limit
 	weir decide --action peek --path /orgs/acme/search --account 1001
 	weir decide --action refund --path /orgs/acme/search --account 1001
-	weir decide --action reset --path /orgs/acme/search --account 1001`
+	weir decide --action reset --bucket user --account 1001`
 }
 
 // Help implements kong.HelpProvider.

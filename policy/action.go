@@ -42,6 +42,8 @@ func (r *Request) touches(b *Bucket, action leaky.Action, hasRouteCost bool) boo
 	switch {
 	case action == leaky.Release || action == leaky.Renew:
 		return b.kind().Tickets
+	case action == leaky.Reset && b.Shadow:
+		return !r.meetsUnnamedQuota(b)
 	case action != leaky.Charge && action != leaky.Refund:
 		return true
 	case b.kind().Tickets:

@@ -25,6 +25,9 @@ func (d *Decide) suggestFlag(err error) error {
 	if p.Field == "route" && d.Route == "" && d.Path == "" && len(d.Bucket) == 0 {
 		return fmt.Errorf("%w; add --route, --path or --bucket", err)
 	}
+	if p.Field == "buckets" && len(d.Bucket) == 0 {
+		return fmt.Errorf("%w, as in --bucket NAME", err)
+	}
 	if !strings.HasSuffix(p.Detail, " needs "+p.Field) {
 		return err
 	}

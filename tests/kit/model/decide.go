@@ -18,6 +18,9 @@ func (w *Weir) Decide(r Request) Decision {
 	}
 	blocked := max(w.blockedByOperator(checks), w.barredFor(r.Caller))
 	checks = slices.DeleteFunc(checks, func(c *check) bool { return c.skipped })
+	if slices.ContainsFunc(checks, func(c *check) bool { return r.resetsUnnamedQuota(c.Bucket) }) {
+		return Decision{Invalid: "buckets"}
+	}
 	if r.Action.asks() && r.CanWait && !w.lineUp(checks) {
 		return Decision{Invalid: "can_wait"}
 	}
@@ -70,6 +73,11 @@ func (w *Weir) plan(r *Request) (checks []*check, invalid string) {
 	return checks, ""
 }
 
+// resetsUnnamedQuota reports whether the request is a reset that reaches a long quota through its route.
+func (r *Request) resetsUnnamedQuota(b *Bucket) bool {
+	return r.Action == Reset && r.Buckets == nil && b.IsLongQuota()
+}
+
 func (b *Bucket) skipsAccount(r *Request) bool {
 	return b.keyHas("anonymous") && r.Caller.Account != ""
 }
@@ -102,6 +110,8 @@ func costIn(b *Bucket, r *Request, route Route) (units int64, concerned bool) {
 	switch {
 	case r.Action == Release || r.Action == Renew:
 		return 1, b.Kind == Hold
+	case b.Shadow && r.resetsUnnamedQuota(b):
+		return 0, false
 	case b.Kind == Hold:
 		return 1, !r.Action.corrects()
 	case r.Undo != nil:
