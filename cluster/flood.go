@@ -17,7 +17,7 @@ import (
 // A counter stays until its period ends, so a flood of invented keys would leave no room for new customers until
 // then. Nodes know only hashes, and counts of different buckets do not compare. But the keys of a flood arrive late, and are
 // rarely used twice. So when a node is crowded, the cluster drops the oldest counters that were used once,
-// see [holder.Partition.Disposable].
+// see [holder.Partition.Disposable]. An estimate then keeps their limits.
 //
 // When invented keys with a period fill a quarter of the capacity, or all counts three quarters, a node marks each new
 // one as used once, see [shard.Room.Watches]. The mark ends with the key's second request. When they fill half of the
@@ -175,8 +175,8 @@ func (c *Cluster) Flooded() bool {
 	return c.flooded.Load()
 }
 
-// Purge drops all disposable counters on all nodes, see [holder.Partition.Disposable]. With dryRun it only counts them. unreached is the
-// number of living members that did not answer.
+// Purge drops all disposable counters on all nodes, see [holder.Partition.Disposable], and their long estimates. With dryRun it only
+// counts the counters. unreached is the number of living members that did not answer.
 func (c *Cluster) Purge(ctx context.Context, upTo int64, dryRun bool) (counters, unreached int) {
 	return c.dropEverywhere(ctx, drop{UpTo: upTo, Last: rank{math.MinInt64, math.MaxUint64}, Purge: true, DryRun: dryRun})
 }
@@ -206,6 +206,9 @@ func (c *Cluster) answerDrop(_ context.Context, d drop) (int, error) {
 				if d.rank(s).compare(d.Last) > 0 {
 					continue
 				}
+				if !d.Purge && !p.KeepEstimate(s.Fingerprint, at) {
+					continue
+				}
 				if total++; !d.DryRun {
 					c.reportDrop(p, s.Fingerprint)
 					p.Drop(s.Fingerprint, at)
@@ -225,6 +228,7 @@ func (c *Cluster) answerDrop(_ context.Context, d drop) (int, error) {
 	switch {
 	case d.DryRun:
 	case d.Purge:
+		c.config.Room.Estimates().Purge()
 		c.stats.Purged.Add(int64(total))
 		c.flooded.Store(false)
 	default:
@@ -233,3 +237,6 @@ func (c *Cluster) answerDrop(_ context.Context, d drop) (int, error) {
 	}
 	return total, nil
 }
+
+// WrongShare returns about what share of new keys this node's estimates refuse, under the rule where that is highest.
+func (c *Cluster) WrongShare() float64 { return c.config.Room.Estimates().WrongShare(c.clock()) }

@@ -114,7 +114,7 @@ func TestGroupTakesAllOrNothing(t *testing.T) {
 func TestGroupIsRefundedWithoutRoom(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		room := shard.NewRoom(2)
-		room.SetRefuse(true)
+		room.SetOnFull(shard.Refuse)
 		n, _ := w.node("n1", "n1:active", func(c *Config) { c.Room = room })
 		w.settle(n)
 		once := rule(t, 1, 300*time.Hour)

@@ -121,7 +121,19 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has no room for new counts; on_full: {{ $labels.policy }}"
-          description: "With admit, new callers pass uncounted. With refuse, they are refused. Look for a flood first: weir top --busiest lists the networks and callers with the most requests, and your API's access log has the route. Otherwise raise --max-buckets, which needs a restart, or add a node unless there is a primary."
+          description: "With estimate, new callers keep their limits, but a much larger flood refuses some wrongly. With admit, they pass uncounted. With refuse, they are refused. Look for a flood first: weir top --busiest lists the networks and callers with the most requests, and your API's access log has the route. Otherwise raise --max-buckets, which needs a restart, or add a node unless there is a primary."
+      - alert: WeirEstimates
+        expr: weir_estimate_bytes > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} estimates the counts of keys that had no room"
+          description: "They keep their limits. If a flood grows to several times what fills the node, real new callers get refused, and in a monthly limit even a slow flood adds up. Stop its source. Estimates end by themselves within one and a half windows; weir purge ends those of a day or more."
+      - alert: WeirEstimatesRefuseWrongly
+        expr: weir_estimate_wrong_ratio >= 0.005
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} wrongly refuses {{ $value | humanizePercentage }} of new keys in some bucket"
+          description: "A flood has filled its estimates. Stop the source: weir top --busiest lists the networks and callers with the most requests. Then weir purge ends the estimates of a day or more; shorter ones end by themselves."
       - alert: WeirPoliciesDiffer
         expr: weir_policy_drift > 0
         for: 10m
@@ -239,7 +251,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} would be full or nearly full without one of the other weir nodes"
-          description: "A restart or a failure drops no counts by itself. But while a node is down, new callers may go uncounted, and many of them would displace counts that were used only once. Look for a flood of invented keys. If there is none, first add a node, unless there is a primary. Then add memory or raise --max-buckets, which needs a restart."
+          description: "A restart or a failure drops no counts by itself. But while a node is down, new callers may get only an estimate, new customers may go unbilled, and many of them would displace counts that were used only once. Look for a flood of invented keys. If there is none, first add a node, unless there is a primary. Then add memory or raise --max-buckets, which needs a restart."
       - alert: WeirPolicyWasRefused
         expr: weir_fault{kind="policy"} == 1
         labels: {severity: warning}

@@ -20,6 +20,8 @@ type Check struct {
 	Shadow bool
 	// Attempt says that a peek is part of a take of several checks, so that its refusal starts the Penalty.
 	Attempt bool
+	// Unbilled says that a [Period] is nobody's bill, so that a node without room may estimate its count.
+	Unbilled bool
 	// Former names the same bucket under its previous window. If this
 	// bucket is empty, the holder moves the former one's share here, see [Rule.Carry].
 	Former Former
@@ -39,6 +41,9 @@ type Check struct {
 	// Penalty is set by policies, for a bucket with block_for.
 	Penalty *Penalty
 }
+
+// IsBill reports whether the check has a period that may be somebody's bill. An estimate never refuses that.
+func (c *Check) IsBill() bool { return c.Rule.Traits().Calendar && !c.Unbilled }
 
 // Invented reports whether callers without account can create the bucket. Policies set
 // the lowest bit of such a fingerprint, so every table that holds the bucket knows.
@@ -82,7 +87,7 @@ type Result struct {
 type Flags struct {
 	Allowed       bool
 	Never         bool // the cost exceeds the limit: waiting does not help
-	NoRoom        bool // the node has no room for a new bucket; the policy has decided
+	NoRoom        bool // the node has no room for a new count, or an estimate has had a say; see shard.OnFull
 	ShadowRefused bool // allowed only because the check is a Shadow
 }
 

@@ -170,8 +170,8 @@ func (c *operationCall) decision(at int) Decision {
 		if rule.Response != nil {
 			c.refuseFromTemplates(&d, at)
 		}
-		isOfTries := slices.Contains(c.shownTries, at) // which may all be right
-		if rule.Effect != "" && c.plan.Action != policy.Peek && !isOfTries {
+		mayBeInnocent := slices.Contains(c.shownTries, at) || c.Outcomes[at].Cause == txn.Estimated
+		if rule.Effect != "" && c.plan.Action != policy.Peek && !mayBeInnocent {
 			d.Effects = []string{rule.Effect}
 		}
 	}

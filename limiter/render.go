@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 
+	"weir/cluster/txn"
 	"weir/internal/response"
 	"weir/leaky"
 	"weir/limiter/engine"
@@ -30,6 +31,7 @@ func (l *Limiter) render(p *policy.Policy, f *formatter, item *Item, refusal int
 	}
 	if d.Degraded = item.txn.Degraded; d.Degraded {
 		d.Taken = item.txn.Taken()
+		item.warnOfEstimate()
 	}
 	if plan.PeriodsOrSlots && item.Takes() {
 		d.Receipt = l.receipt(&item.txn, plan.Now)
@@ -76,6 +78,14 @@ func (l *Limiter) render(p *policy.Policy, f *formatter, item *Item, refusal int
 	}
 	if p.Fields != policy.FieldsNone && (d.Allowed() || refusal >= 0 && outcomes[refusal].Computed()) {
 		d.appendFields(p.Fields, plan, outcomes, refusal)
+	}
+}
+
+// warnOfEstimate warns if a refund or a reset has left an estimate as it was.
+func (i *Item) warnOfEstimate() {
+	at := slices.IndexFunc(i.txn.Outcomes, func(o txn.Outcome) bool { return o.Cause == txn.Estimated })
+	if lowers := i.plan.Action == leaky.Refund || i.plan.Action == leaky.Reset; lowers && at >= 0 {
+		i.Decision.Warning = policy.Warning{Bucket: i.plan.Buckets[at], Detail: "has a full node's estimate for this key, which no refund or reset lowers"}
 	}
 }
 
@@ -137,7 +147,7 @@ func (l *Limiter) refuse(item *Item, at int, message string, wait millis) {
 		return
 	}
 	d.Reason, d.Headers = ReasonGlobal, append(d.Headers, Header{"X-RateLimit-Global", "true"})
-	if item.plan.RevokeSession && item.Takes() {
+	if item.plan.RevokeSession && item.Takes() && item.txn.Outcomes[at].Cause != txn.Estimated {
 		d.Effects = append(d.Effects, effectRevokeSession)
 	}
 }

@@ -70,7 +70,8 @@ func (n *Node) checkHeadroom(view *ring.View) {
 	text := ""
 	if n.forecast.growth > 1 && nearsBound(n.cluster.Room(), n.forecast.growth) {
 		text = "would be full or nearly full without one of the other nodes. " +
-			"While one is down, new keys may go uncounted, and many of them would displace counts that were used only once. " +
+			"While one is down, new keys may get only an estimate, new customers may go unbilled, " +
+			"and many of them would displace counts that were used only once. " +
 			"Look for a flood of invented keys. If there is none, first add a node, unless there is a primary; " +
 			"then add memory or raise --max-buckets"
 	}

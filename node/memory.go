@@ -1,7 +1,9 @@
 package node
 
-// bytesPerCount is the most memory that a count takes while its table grows.
-const bytesPerCount = 75
+import "weir/shard"
+
+// bytesPerCount is the most memory that a count takes while its table grows, with its part of a full node's estimates.
+const bytesPerCount = 75 + shard.SketchBytes
 
 // countsOf returns how many counts fit into half of the memory. The other half is for
 // everything else.

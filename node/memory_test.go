@@ -3,7 +3,7 @@ package node
 import "testing"
 
 func TestBucketsFillHalfOfTheMemory(t *testing.T) {
-	for memory, want := range map[int64]int64{0: 0, 150: 1, 16 << 30: 114532461} {
+	for memory, want := range map[int64]int64{0: 0, 182: 1, 16 << 30: 94394885} {
 		if got := countsOf(memory); got != want {
 			t.Errorf("%d bytes: %d buckets, want %d", memory, got, want)
 		}

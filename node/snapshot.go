@@ -89,14 +89,14 @@ func (n *Node) openSnapshots() (*snapshots, error) {
 	}
 	s.write = func() error {
 		n.cluster.Disk().KeepChangeLog(s.path) // if an unusable file has kept it from that
-		return n.cluster.Disk().Checkpoint(s.path, note())
+		return cmp.Or(n.cluster.Disk().Checkpoint(s.path, note()), n.saveEstimates())
 	}
 	s.last = func() error {
 		buckets, err := n.cluster.Disk().Save(s.path, note())
 		if err == nil {
 			s.log.Debug("snapshot saved", "file", s.path, "buckets", buckets)
 		}
-		return err
+		return cmp.Or(err, n.saveEstimates())
 	}
 	s.changes = func() error {
 		s.checkDamage()
@@ -150,6 +150,7 @@ func (n *Node) openSnapshots() (*snapshots, error) {
 	if !s.unusable.Load() {
 		n.cluster.Disk().KeepChangeLog(s.path)
 		s.checkDamage()
+		n.loadEstimates()
 	}
 	return s, nil
 }

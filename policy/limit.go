@@ -80,6 +80,7 @@ func (k Keys) CheckAt(l *Limit, at, now time.Time) (leaky.Check, error) {
 		return leaky.Check{}, err
 	}
 	if l.Period != "" {
+		check.Unbilled = true
 		end := period.End(at)
 		setPeriod(&check, period.Zoned(), end, end, now)
 	}

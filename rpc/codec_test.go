@@ -274,7 +274,7 @@ func TestRefusesBadValues(t *testing.T) {
 		{"request", "check of 8", "97 03 07 00 00 a0 00 91 91 98 05 01 00 3c ce3b9aca00 01 00 00", "former window"},
 		{"request", "check of 11 that neither waits nor pauses", "97 03 07 00 00 a0 00 91 91 9b 05 01 00 3c ce3b9aca00 01 00 00 00 00 00", "rule"},
 		{"request", "check of 12", "97 03 07 00 00 a0 00 91 91 9c 05 01 00 3c ce3b9aca00 01 00 00 00 00 00 00", "check"},
-		{"request", "unknown flag of a check", "97 03 07 00 00 a0 00 91 91 97 05 01 00 3c ce3b9aca00 01 04", "flags"},
+		{"request", "unknown flag of a check", "97 03 07 00 00 a0 00 91 91 97 05 01 00 3c ce3b9aca00 01 08", "flags"},
 		{"request", "a former bucket", "97 03 07 00 00 a0 00 91 91 99 05 01 00 3c ce3b9aca00 01 00 01 ce3b9aca00", ""},
 		{"request", "a former window of 0", "97 03 07 00 00 a0 00 91 91 99 05 01 00 3c ce3b9aca00 01 00 01 00", "former window"},
 		{"request", "failed name of 257 bytes", "97 03 07 00 00 da0101" + strings.Repeat("61", 257) + "00 91 91" + good, "failed"},

@@ -19,7 +19,7 @@
 //	query           [5, id, subject, text]
 //	messages        [6, clock, [message, ...]]
 //
-//	check           [partition, fingerprint, kind, limit, window, cost, 1 peek only + 2 shadow]
+//	check           [partition, fingerprint, kind, limit, window, cost, 1 peek only + 2 shadow + 4 unbilled]
 //	                or with [..., former fingerprint, former window]
 //	                or with [..., time left of a period, or ticket of a slot]
 //	                or with [..., time left of a period in a zone, fingerprint of its count, end]

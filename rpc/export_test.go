@@ -12,6 +12,14 @@ func EncodeRequest(id uint64, req *DecideRequest) []byte {
 	return frame(func(e *encoder) { e.request(id, req) })
 }
 
+// EncodeForLatestRelease is EncodeRequest on a link to a node of the latest release.
+func EncodeForLatestRelease(id uint64, req *DecideRequest) []byte {
+	return frame(func(e *encoder) {
+		e.omitsUnbilled = true
+		e.request(id, req)
+	})
+}
+
 func EncodeReply(id uint64, clock int64, reply *DecideReply) []byte {
 	return frame(func(e *encoder) { e.reply(id, clock, reply) })
 }

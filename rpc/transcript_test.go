@@ -111,7 +111,7 @@ func ticketFor(rule leaky.Rule) uint64 {
 func transcribe(t *testing.T, b *strings.Builder, title string, check leaky.Check) {
 	request := &rpc.DecideRequest{Groups: [][]leaky.Check{{check}}}
 	frame := rpc.EncodeRequest(1, request)
-	fmt.Fprintf(b, "%s\nframe %x\n", title, frame)
+	fmt.Fprintf(b, "%s\nframe %x\n", title, rpc.EncodeForLatestRelease(1, request))
 	if _, decoded, err := rpc.DecodeRequest(frame[4:]); err != nil || !reflect.DeepEqual(decoded.Groups, request.Groups) {
 		t.Errorf("%s: decoded as %v, %v", title, decoded, err)
 	}

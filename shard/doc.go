@@ -4,7 +4,8 @@
 // Other programs may not rely on this package: any release may change it.
 //
 // The table is lock-free: a take changes its word with a compare-and-swap. Its mutex is for
-// rebuilds, scans and operations that lower a word. A whole decision is not lock-free: the
+// rebuilds, scans and operations that lower a word. On a full node, a second one is for keys
+// that have no count in the table, see outside.go. A whole decision is not lock-free: the
 // table's callers take short locks, which docs/architecture.md lists.
 //
 // A [Table] grows, shrinks and drops expired words by one

@@ -137,7 +137,7 @@ func TestApplyAllocatesNothing(t *testing.T) {
 
 func TestRefusedPeeksAreCountedButAreNoFlood(t *testing.T) {
 	room := NewRoom(160)
-	room.SetRefuse(true)
+	room.SetOnFull(Refuse)
 	table := NewTable(room)
 	for i := range uint64(160) {
 		table.Set(100+2*i, leaky.Word(spanStart+int64(48*time.Hour)), spanStart)

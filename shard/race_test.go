@@ -241,7 +241,7 @@ func TestRaceOfRangeWithGrowth(t *testing.T) {
 // the room that it has reserved.
 func TestRaceForRoom(t *testing.T) {
 	room := shard.NewRoom(1000)
-	room.SetRefuse(true)
+	room.SetOnFull(shard.Refuse)
 	tables := []*shard.Table{shard.NewTable(room), shard.NewTable(room), shard.NewTable(room)}
 	r := rule(t, 1, time.Hour)
 	var named, invented atomic.Int64

@@ -15,6 +15,7 @@ const stride = 32
 // Sweep drops expired words if that frees at least an eighth of the claimed slots, or if
 // the table is much too large. It returns by how many bytes the table has shrunk.
 func (t *Table) Sweep(now int64) (freed int) {
+	t.sweepGuests(now)
 	t.sweepSeconds(now)
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -39,9 +40,10 @@ func (t *Table) Compact(now int64) {
 
 // Clear removes every count. Concurrent decisions may add counts again.
 func (t *Table) Clear() {
+	const end = math.MaxInt64 // every word has expired by then
+	t.sweepGuests(end)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	const end = math.MaxInt64 // every word has expired by then
 	t.moveAll(end)
 	if t.held.Load() > 0 {
 		t.rebuild(end)

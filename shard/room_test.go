@@ -9,7 +9,7 @@ import (
 
 func TestBucketsWithoutAccountTakeHalfOfTheRoom(t *testing.T) {
 	room := shard.NewRoom(4)
-	room.SetRefuse(true)
+	room.SetOnFull(shard.Refuse)
 	table := shard.NewTable(room)
 	r := long(t, 1)
 	for _, take := range []struct {

@@ -28,7 +28,7 @@ func TestFloodsLeaveRoomForOtherKinds(t *testing.T) {
 		"[1400 0 200]":      {accountMonths, days, logins},
 	} {
 		room := shard.NewRoom(1600)
-		room.SetRefuse(true)
+		room.SetOnFull(shard.Refuse)
 		table, admitted := shard.NewTable(room), make([]int, len(floods))
 		for i, k := range floods {
 			r, _ := leaky.NewRule(k.kind, 1, k.window)
@@ -54,7 +54,7 @@ func TestFloodsLeaveRoomForOtherKinds(t *testing.T) {
 
 func TestCopiesOfLongWindowsLeaveRoomForShortOnes(t *testing.T) {
 	room := shard.NewRoom(1600)
-	room.SetRefuse(true)
+	room.SetOnFull(shard.Refuse)
 	table, admitted := shard.NewTable(room), 0
 	for key := range uint64(1700) {
 		table.Set(key<<1|1, leaky.Word(t0+int64(48*time.Hour)), t0)

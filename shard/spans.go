@@ -25,7 +25,7 @@ func (t *Table) applyToSpan(action leaky.Action, c *leaky.Check, now int64, chan
 		s.refund(counts, leaky.MaxCost, changed)
 	case c.Rule.Bans():
 	case action == leaky.Charge && s.lacksRoom(counts):
-		return t.room.admitUncounted(s.balance(counts))
+		return unstored(s.balance(counts))
 	case action == leaky.Charge:
 		if movesEnd := c.Until > 0 && counts[0] > 0; movesEnd || c.Cost > 0 {
 			s.spend(counts, changed)

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"weir/leaky"
+	"weir/shard"
 )
 
 // Outcome is what became of one check.
@@ -23,7 +24,8 @@ type Cause uint8
 const (
 	NotReached   Cause = iota // an earlier check refused, so there is no result
 	Unreachable               // no node decided; the result follows from the options
-	Full                      // the node has no room for the count
+	Full                      // the node has no room for the count, and no estimate
+	Estimated                 // the holder has decided by an estimate, which may be too high, and which no refund lowers
 	DecidedAlone              // no holder answered, so this node decided
 	Decided                   // the holder decided
 )
@@ -34,8 +36,8 @@ const UnknownWait = time.Second
 // Answered reports whether a node has answered the check.
 func (o *Outcome) Answered() bool { return o.Cause >= Full }
 
-// Computed reports whether the result is that of a bucket.
-func (o *Outcome) Computed() bool { return o.Cause >= DecidedAlone }
+// Computed reports whether the result is that of a bucket, exact or not.
+func (o *Outcome) Computed() bool { return o.Cause >= Estimated }
 
 // Stated returns the result, with [UnknownWait] in a refusal that no bucket has computed.
 func (o *Outcome) Stated() leaky.Result {
@@ -71,7 +73,7 @@ func (t *Txn) Taken() bool {
 	}
 	for i := range t.Outcomes {
 		cause := t.Outcomes[i].Cause
-		lostNothing := cause == Full && t.Checks[i].Cost == 0
+		lostNothing := t.Outcomes[i].NoRoom && t.Checks[i].Cost == 0
 		if cause != Decided && !lostNothing {
 			return false
 		}
@@ -93,8 +95,8 @@ func (g *group) keep(reply *Reply, round *Round) {
 				o.withhold(round.Action)
 			}
 			if o.NoRoom {
-				o.Cause, t.Degraded = Full, true
-				o.Allowed = o.Allowed && !(round.Action == leaky.Charge && round.ChargesRefuse && round.RefuseFull)
+				t.Degraded = true
+				round.withoutRoom(&t.Checks[g.from+i], o)
 			} else if reply.Unreached {
 				o.Cause = DecidedAlone
 			}
@@ -107,6 +109,19 @@ func (g *group) keep(reply *Reply, round *Round) {
 	}
 	if len(t.parts) > 0 {
 		g.keepParts(round.Action)
+	}
+}
+
+// withoutRoom completes the outcome of a check whose result has the flag NoRoom. Only an estimate refuses with a wait.
+func (r *Round) withoutRoom(c *leaky.Check, o *Outcome) {
+	o.Cause = Full
+	refuses := !o.Allowed || o.ShadowRefused
+	switch {
+	case r.OnFull == shard.Refuse:
+		o.Allowed = o.Allowed && !(r.Action == leaky.Charge && r.ChargesRefuse)
+	case r.OnFull == shard.Admit, c.IsBill():
+	case !refuses, o.RetryAfter > 0:
+		o.Cause = Estimated
 	}
 }
 

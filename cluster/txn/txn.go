@@ -18,6 +18,7 @@ import (
 	"context"
 
 	"weir/leaky"
+	"weir/shard"
 )
 
 // Txn applies one action to a list of checks. [leaky.Take] takes them in order, up to the first refusal.
@@ -73,7 +74,7 @@ type Reply struct {
 // Options say how to run transactions.
 type Options struct {
 	OnUnreachable OnUnreachable
-	RefuseFull    bool // a count refuses if its node has no room for it
+	OnFull        shard.OnFull
 	// ChargesRefuse says that the caller refuses by the outcomes of charges, so they follow these options, too. If a silent
 	// node may have applied a charge, [Local] adds it to a separate count, so that the real one never gets it twice.
 	ChargesRefuse bool

@@ -26,6 +26,9 @@ type Refusal struct {
 	// BlockedUntil is the end of the penalty that the bucket's block_for has started, if one lasts.
 	BlockedUntil time.Time `json:"blocked_until,omitzero"`
 
+	// Estimated means that the estimate of a full node would refuse such a request now.
+	Estimated bool `json:"estimated,omitzero"`
+
 	// Oversized is the cost of the latest request, if that would be refused now although one unit would pass.
 	Oversized int64 `json:"oversized,omitzero"`
 

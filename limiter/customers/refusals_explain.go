@@ -37,6 +37,7 @@ func (sv *Service) explain(ctx context.Context, records []record) []Refusal {
 		} else if t.Refused() {
 			wait = engine.RetryAfter(t.Checks[0].Rule, t.Outcomes[0].Stated())
 			r.BlockedUntil = penaltyEnds[i]
+			r.Estimated = t.Outcomes[0].Cause == txn.Estimated
 			if o := &t.Outcomes[0]; o.Computed() && hasUnitLeft(o) && r.BlockedUntil.IsZero() {
 				r.Oversized = t.Checks[0].Cost
 			}

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"time"
 
+	"weir/cluster/txn"
 	"weir/limiter/engine"
 	"weir/policy"
 )
@@ -24,6 +25,8 @@ type Standing struct {
 	Assumed bool `json:"assumed"`
 	// Unread means that no holder has answered, so the count may be wrong.
 	Unread bool `json:"unread"`
+	// Estimated means that a full node has only an estimate, which may be too high.
+	Estimated bool `json:"estimated,omitzero"`
 	// Exempts means that requests from some networks skip the bucket, and that the customer's address is unknown.
 	Exempts bool `json:"exempts,omitzero"`
 	// Unlisted means that no route lists the bucket, so it refuses only requests that name it.
@@ -70,7 +73,9 @@ func partOf(o policy.Override) SourcePart {
 }
 
 // isUnread reports whether the count could make a difference, but is unknown.
-func isUnread(c *engine.Count) bool { return c.Unread() && !c.Check.Rule.Bans() }
+func isUnread(c *engine.Count) bool {
+	return c.Unread() && c.Outcome.Cause != txn.Estimated && !c.Check.Rule.Bans()
+}
 
 // waitOf returns the seconds for which a counter refuses a request of one unit. If all routes ask its bucket at a cost of 0,
 // only a ban or a penalty does, or a full node that has no room for the penalty.
@@ -102,6 +107,7 @@ func (r *examiner) standing(c *engine.Count) Standing {
 		Source:       r.sourceOf(c),
 		BlockedUntil: c.PenaltyEnd,
 		Unread:       isUnread(c),
+		Estimated:    c.Outcome.Cause == txn.Estimated,
 		Exempts:      r.IP == "" && len(b.Exempt)+len(r.Policy.ExemptNetworks) > 0,
 		TooCostly:    r.tooCostly(c),
 	}

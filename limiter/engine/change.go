@@ -33,7 +33,7 @@ func (e *Engine) SetPolicy(p *policy.Policy) {
 		e.Reloads.ChangedAt.Store(e.Now().UnixNano())
 	}
 	e.adopt(ctx, peers, true, p.After)
-	e.Cluster.Room().SetRefuse(p.OnFull == policy.FullRefuse)
+	e.Cluster.Room().SetOnFull(p.OnFull)
 	e.Cluster.ForgetRefusals()
 	e.Reloads.Applied.Add(1)
 }

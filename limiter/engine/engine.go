@@ -78,7 +78,7 @@ func New(p *policy.Policy, config Config) *Engine {
 	e.watchNames()
 	e.watchDrops()
 	e.watchOverrides()
-	e.Cluster.Room().SetRefuse(p.OnFull == policy.FullRefuse)
+	e.Cluster.Room().SetOnFull(p.OnFull)
 	calendarsQuery.Handle(e.Cluster, e.answerCalendars)
 	digestQuery.Handle(e.Cluster, e.answerDigest)
 	proposeQuery.Handle(e.Cluster, e.answerProposals)

@@ -5,13 +5,12 @@ import (
 
 	"weir/cluster/txn"
 	"weir/leaky"
-	"weir/policy"
 )
 
 // Run executes transactions under the policy's on_unreachable and on_full.
 func (e *Engine) Run(ctx context.Context, p *InForce, opts txn.Options, txns ...*txn.Txn) {
 	opts.OnUnreachable = p.OnUnreachable
-	opts.RefuseFull = p.OnFull == policy.FullRefuse
+	opts.OnFull = p.OnFull
 	e.execute(ctx, opts, txns)
 }
 

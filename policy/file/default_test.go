@@ -12,6 +12,7 @@ import (
 	"weir/cluster/txn"
 	"weir/policy"
 	"weir/policy/file"
+	"weir/shard"
 )
 
 // table returns the rows of a tab-separated file without the heading, which it checks.
@@ -113,7 +114,7 @@ func TestDefaultSettings(t *testing.T) {
 	p := mustDefault(t)
 	if p.TestMode || p.Switches != (policy.Switches{}) ||
 		p.ClientIP != (policy.ClientIP{Required: false, Header: "x-forwarded-for", TrustedHops: 1}) ||
-		p.BypassFlag != "RATE_LIMIT_BYPASS" || p.OnUnreachable != txn.Local || p.OnFull != policy.FullAdmit {
+		p.BypassFlag != "RATE_LIMIT_BYPASS" || p.OnUnreachable != txn.Local || p.OnFull != shard.Estimate {
 		t.Errorf("got %+v", p)
 	}
 	g := p.Global

@@ -81,7 +81,7 @@ var errorCases = []errorCase{
 	}},
 	{"words", "version: 1\non_unreachable: alow\non_full: true\nbuckets: {a: {limit: 1, window: 1s, keyed_by: ip, scope: global}}\n", []string{
 		`p.yaml:2: on_unreachable is alow; write local or allow or deny`,
-		`p.yaml:3: on_full is true; write admit or refuse`,
+		`p.yaml:3: on_full is true; write estimate or refuse or admit`,
 		`p.yaml:4: the keyed_by of bucket "a" is ip; write caller or email`,
 		`p.yaml:4: the scope of bucket "a" is global; write user or shared`,
 	}},

@@ -13,6 +13,7 @@ import (
 	"weir/leaky"
 	"weir/policy"
 	"weir/policy/file"
+	"weir/shard"
 )
 
 // refused parses a file with errors, and returns the lines of the message.
@@ -90,7 +91,7 @@ func TestParseCompilesEveryField(t *testing.T) {
 	equal("client_ip", p.ClientIP, policy.ClientIP{Required: true, Header: "cf-connecting-ip", TrustedHops: 2})
 	equal("bypass_flag", p.BypassFlag, "STAFF")
 	equal("on_unreachable", p.OnUnreachable, txn.Deny)
-	equal("on_full", p.OnFull, policy.FullRefuse)
+	equal("on_full", p.OnFull, shard.Refuse)
 
 	year := 366 * 24 * time.Hour
 	equal("global rule", p.Global.Rule, rule(t, 1_000_000_000, year))
@@ -171,7 +172,7 @@ func TestParseDefaults(t *testing.T) {
 			}
 			if p.TestMode || p.Switches != (policy.Switches{}) || p.Global != nil || p.BypassFlag != "" ||
 				p.ClientIP != (policy.ClientIP{Required: false, Header: "x-forwarded-for", TrustedHops: 1}) ||
-				p.OnUnreachable != txn.Local || p.OnFull != policy.FullAdmit ||
+				p.OnUnreachable != txn.Local || p.OnFull != shard.Estimate ||
 				len(p.Buckets) != 0 || len(p.Routes) != 0 {
 				t.Errorf("got %+v", p)
 			}

@@ -90,7 +90,7 @@ func TestChartSizesNodes(t *testing.T) {
 		"size.customers=0":                  "1Gi 900MiB 1Gi",
 		"size.customers=900000":             "2144Mi 1884MiB 2Gi",
 		"size.customers=1000000":            "2354Mi 2068MiB 2Gi",
-		"size.buckets=14000000":             "2Gi 1800MiB 2Gi",
+		"size.buckets=11600000":             "2Gi 1800MiB 2Gi",
 		"size.memoryMiB=512,size.diskGiB=5": "512Mi 450MiB 5Gi",
 	} {
 		m := decode(t, template(t, "--set", values))

@@ -189,3 +189,28 @@ func TestShareOfNamesIsThatOfTheManual(t *testing.T) {
 		same(t, "MiB of names", engine.NameShare(mib<<20)>>20, want)
 	}
 }
+
+func TestOperatorsSeeAndEndEstimates(t *testing.T) {
+	effort.Long(t)
+	t.Parallel()
+	rules := nodetest.ParsePolicy(t, "version: 1\nbuckets: {monthly: {limit: 1, window: 30d, key: [params.org]}}")
+	c := nodetest.Start(t, 1, rules, testclock.New(), func(config *daemon.Config) { config.MaxBuckets = 200 })
+	admin := c.Nodes[0].Self().Admin
+	metric := func(name string) string {
+		_, metrics := nodetest.Get(t, "http://"+admin+"/metrics")
+		return regexp.MustCompile(`\n` + regexp.QuoteMeta(name) + ` (.*)`).FindStringSubmatch(metrics)[1]
+	}
+	same(t, "before", metric("weir_estimate_bytes"), "0")
+
+	addCounts(nodetest.NewClient(t, c.Nodes[0].Self().HTTP), "flood", 5)
+	same(t, "bytes", metric("weir_estimate_bytes"), "262144")
+	same(t, "the share", metric("weir_estimate_wrong_ratio"), "0")
+	same(t, "uncounted", metric(`weir_full_total{policy="admit"}`), "0")
+	same(t, "some are estimated", metric(`weir_full_total{policy="estimate"}`) != "0", true)
+	const words = "estimates the counts of keys that had no room, and wrongly refuses under 1 % of new keys"
+	nodetest.Eventually(t, "the status says so", func() bool { return strings.Contains(faultsAt(t, admin), words) })
+
+	nodetest.PostBody(t, admin, "purge", "application/json", "{}")
+	same(t, "after a purge", metric("weir_estimate_bytes"), "0")
+	nodetest.Eventually(t, "the status follows", func() bool { return !strings.Contains(faultsAt(t, admin), words) })
+}

@@ -18,7 +18,7 @@ type Purge struct {
 
 // Help implements kong.HelpProvider.
 func (*Purge) Help() string {
-	return `Frees capacity after a flood of invented keys. Counts of accounts stay. A real customer whose count is dropped gets its units back, and weir usage calls the list of that period incomplete.
+	return `Frees capacity after a flood of invented keys. It also ends the estimates of a day or more. Counts of accounts stay. A real customer whose count is dropped gets its units back, and weir usage calls the list of that period incomplete.
 
 Examples:
 

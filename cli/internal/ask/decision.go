@@ -131,6 +131,8 @@ func (d *Decide) describeFailure(found *decision) string {
 	action := d.Action
 	hasCost := d.Cost != nil || len(d.Costs) > 0
 	switch {
+	case found.Degraded && found.Warning != "":
+		return "degraded: " + printable(found.Warning)
 	case found.Degraded:
 		return "degraded: the " + action + " may not have reached every bucket. Check with --action peek before you repeat it"
 	case len(found.Buckets) == 0 && action == "reset":

@@ -32,12 +32,19 @@ func (s *standing) name(given map[string]string) string {
 // describePenalty follows the name of a bucket whose penalty lasts.
 const describePenalty = ", which blocks it for exceeding the limit"
 
+// byEstimate follows the name of a bucket or rule in which a key has no count of its own.
+const byEstimate = ", by a full node's estimate"
+
 // describeRefusal returns the end of a sentence that begins with "refused".
 func (s *standing) describeRefusal(given map[string]string) string {
-	if s.Rule != "" {
-		return s.describeRule("by rule " + s.name(given))
+	name := s.name(given)
+	if s.Estimated {
+		name += byEstimate
 	}
-	text := s.describeCause("by bucket " + s.name(given))
+	if s.Rule != "" {
+		return s.describeRule("by rule " + name)
+	}
+	text := s.describeCause("by bucket " + name)
 	if s.Unlisted {
 		text += "; no route lists it, so only requests that name it are refused"
 	}
@@ -168,7 +175,11 @@ func tableOfLimits(limits []limiter.Standing, given map[string]string) *table {
 		} else if !s.Ends.IsZero() && !s.Unread {
 			back = s.Ends.Local().Format(withSeconds)
 		}
-		t.add(s.name(given), s.used(), limitOf(s.Usage), back, s.source())
+		used := s.used()
+		if s.Estimated {
+			used = "~" + used
+		}
+		t.add(s.name(given), used, limitOf(s.Usage), back, s.source())
 	}
 	return t
 }
@@ -204,6 +215,9 @@ func (r *reasons) describeLimits() string {
 	}
 	if slices.ContainsFunc(limits, func(s limiter.Standing) bool { return s.Unread }) {
 		b.WriteString("?: the node with this count did not answer, or is full; see weir status\n")
+	}
+	if slices.ContainsFunc(limits, func(s limiter.Standing) bool { return s.Estimated }) {
+		b.WriteString("~: the estimate of a full node, which may be too high, and which no reset lowers; see weir status\n")
 	}
 	if slices.ContainsFunc(limits, keepsShare) {
 		b.WriteString("%: a window keeps its used share when its limit changes, so further units come at the new pace, not at once\n")

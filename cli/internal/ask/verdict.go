@@ -82,6 +82,9 @@ func causesIn(refusals []customers.Refusal) (causes []string) {
 		if isBlocked {
 			by = cause(limiter.ReasonBucket, bucketOf(&r)) + describePenalty
 		}
+		if r.Estimated {
+			by += byEstimate
+		}
 		if r.Oversized > 0 {
 			by += ", at a cost of " + english.Number(r.Oversized)
 		}

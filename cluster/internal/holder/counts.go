@@ -41,8 +41,12 @@ func (p *Partition) apply(action leaky.Action, check *leaky.Check, at int64, not
 		p.lease.uncopied.note(action, check)
 	}
 	if changed && begins(check, res) {
+		units := check.Cost
+		if res.NoRoom {
+			units = leaky.TallyUnits(p.table.Get(check.Fingerprint))
+		}
 		p.changing.Lock()
-		p.noteUsedOnce(check, at)
+		p.noteUsedOnce(check, units, at)
 		p.dropEarlier(check, at)
 		p.changing.Unlock()
 	}
@@ -71,9 +75,9 @@ func (p *Partition) giveBack(action leaky.Action, check *leaky.Check, at int64) 
 	return res
 }
 
-// begins reports whether a take or a charge with this result is the first of a count.
+// begins reports whether a take or a charge that has changed a count is its first. With NoRoom, it has begun from an estimate.
 func begins(check *leaky.Check, res leaky.Result) bool {
-	return check.Rule.Used(res) == check.Cost && check.Rule.Traits().OneTally()
+	return (check.Rule.Used(res) == check.Cost || res.NoRoom) && check.Rule.Traits().OneTally()
 }
 
 // full reports whether a count with this result holds at least its whole limit.

@@ -10,7 +10,11 @@ import (
 )
 
 // usedOnce is a counter that has begun while the node was filling up, and has counted only one request.
-type usedOnce struct{ cost, at int64 }
+type usedOnce struct {
+	cost, at int64
+	units int64 // after that request, which may have brought an estimate along
+	class    shard.Class
+}
 
 // Suspect is a counter that may be disposable.
 type Suspect struct {
@@ -18,23 +22,23 @@ type Suspect struct {
 	Age         time.Duration // the longest possible unless it was used once
 }
 
-// noteUsedOnce notes a counter that a decision has just begun, if the node is filling up. The caller must hold
-// changing.
-func (p *Partition) noteUsedOnce(check *leaky.Check, at int64) {
+// noteUsedOnce notes a counter that a decision has just begun with so many units, if the node is filling up. The caller must
+// hold changing.
+func (p *Partition) noteUsedOnce(check *leaky.Check, units, at int64) {
 	if !p.room.Watches(check) {
 		return
 	}
 	if p.usedOnce == nil {
 		p.usedOnce = make(map[uint64]usedOnce)
 	}
-	p.usedOnce[check.Fingerprint] = usedOnce{check.Cost, at}
+	p.usedOnce[check.Fingerprint] = usedOnce{check.Cost, at, units, p.room.ClassOf(check)}
 }
 
 // reviewUsedOnce forgets those that have counted more than their first request, or are gone.
 func (p *Partition) reviewUsedOnce(at int64) {
 	maps.DeleteFunc(p.usedOnce, func(fingerprint uint64, n usedOnce) bool {
 		w := p.table.Get(fingerprint)
-		return leaky.Expired(w, at) || leaky.TallyUnits(w) > n.cost
+		return leaky.Expired(w, at) || leaky.TallyUnits(w) > n.units
 	})
 	if len(p.usedOnce) == 0 {
 		p.usedOnce = nil
@@ -58,7 +62,7 @@ func (p *Partition) Disposable(upTo, at int64) (disposable []Suspect, counters i
 			return true
 		}
 		counters++
-		if n, isNew := p.usedOnce[fingerprint]; isNew && leaky.TallyUnits(w) <= n.cost {
+		if n, isNew := p.usedOnce[fingerprint]; isNew && leaky.TallyUnits(w) <= n.units {
 			disposable = append(disposable, Suspect{fingerprint, time.Duration(at - n.at)})
 		} else if leaky.TallyUnits(w) <= upTo && leaky.TallyExpiry(w)-at > brief {
 			disposable = append(disposable, Suspect{fingerprint, math.MaxInt64})
@@ -68,10 +72,20 @@ func (p *Partition) Disposable(upTo, at int64) (disposable []Suspect, counters i
 	return disposable, counters
 }
 
+// KeepEstimate adds a counter that Disposable has returned to the node's estimates, so that a drop does not lift its limit. It
+// reports whether the counter may be dropped.
+func (p *Partition) KeepEstimate(fingerprint uint64, at int64) bool {
+	if n, isMarked := p.usedOnce[fingerprint]; isMarked {
+		return p.table.KeepEstimate(n.class, fingerprint, n.cost, at)
+	}
+	return p.table.KeepEstimate(shard.Unmarked, fingerprint, 1, at)
+}
+
 // Drop empties a counter that Disposable has returned.
 func (p *Partition) Drop(fingerprint uint64, at int64) {
 	delete(p.usedOnce, fingerprint)
 	p.empty(fingerprint, at)
+	p.empty(shard.Inherited(fingerprint), at)
 }
 
 // inherit calls store, which adds counts to the table that are not new to the cluster, and so are no sign of a flood.

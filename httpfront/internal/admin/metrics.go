@@ -14,9 +14,9 @@ import (
 	"weir/internal/faults"
 	"weir/internal/labels"
 	"weir/limiter/engine"
-	"weir/policy"
 	"weir/ring"
 	"weir/rpc"
+	"weir/shard"
 )
 
 // newRegistry returns the metrics of the node and its process.
@@ -208,11 +208,15 @@ func (c collector) collectCluster(m metrics) {
 	m.gauge("weir_buckets_held", "Counts in this node's memory, including replicas and expired ones not yet removed.")(float64(room.Held()))
 	m.gauge("weir_anonymous_buckets_held",
 		"Counts in memory whose keys a visitor can invent, such as IP addresses.")(float64(room.Invented()))
-	full := m.counter("weir_full_total", "New counts that did not fit into this node, by the policy's on_full: admit or refuse. "+
-		"refuse includes peeks, and penalties that could not start.", "policy")
+	full := m.counter("weir_full_total", "New counts that did not fit into this node, by the policy's on_full: estimate, refuse or admit. "+
+		"admit includes quotas that are bills; refuse includes peeks, and penalties that could not start.", "policy")
 	admitted, refused := room.TurnedAway()
-	full(float64(admitted), policy.FullAdmit.String())
-	full(float64(refused), policy.FullRefuse.String())
+	full(float64(room.Estimated()), shard.Estimate.String())
+	full(float64(admitted), shard.Admit.String())
+	full(float64(refused), shard.Refuse.String())
+	m.gauge("weir_estimate_bytes", "Memory for the estimates of keys that had no room; 0 if this node has none.")(float64(room.Estimates().Bytes()))
+	m.gauge("weir_estimate_wrong_ratio",
+		"Share of new keys that this node's estimates refuse at once, in the bucket where that is highest.")(c.Cluster.WrongShare())
 	m.gauge("weir_anonymous_counters_held",
 		"Counts of quotas with invented keys. Above half of the capacity, new ones may be dropped.")(float64(room.Counters()))
 	dropped := m.counter("weir_dropped_counters_total", "Counts of quotas with invented keys that this node has dropped, because a node was full or by weir purge.", "reason")

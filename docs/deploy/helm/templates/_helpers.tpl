@@ -57,11 +57,11 @@ Istio's ambient mode tunnels all traffic through port 15008, so a network policy
 {{- end }}
 
 {{/*
-Memory in MiB. A node gives half of it to buckets, 7 million in each GiB. The other half must hold the customers
+Memory in MiB. A node gives half of it to buckets, 5.8 million in each GiB. The other half must hold the customers
 and 128 MiB for the rest.
 */}}
 {{- define "weir.memoryMiB" -}}
-{{- $buckets := div (mul .Values.size.buckets 1024) 7000000 -}}
+{{- $buckets := div (mul .Values.size.buckets 1024) 5800000 -}}
 {{- $customers := add 128 (div (mul .Values.size.customers 1100) 1048576) -}}
 {{ int .Values.size.memoryMiB | default (max 1024 $buckets (mul 2 $customers)) }}
 {{- end }}

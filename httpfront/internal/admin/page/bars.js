@@ -113,11 +113,12 @@ export function showBars({ limits, incomplete, verdict, overrides }, subject) {
     const isAssumed = unknownsIn(l).length > 0;
     const doubts = [
       l.unread && "No node answered for this count.",
+      l.estimated && "This is the estimate of a full node. It may be too high, and no refund or reset lowers it.",
       isLow && "The count may be too low.",
       l.too_costly && `${leftOf(l)}.`,
       !l.enforced && "In shadow mode, so it refuses nothing.",
     ];
-    const hedge = isLow ? "at least " : isAssumed ? "probably " : "";
+    const hedge = l.estimated ? "at most " : isLow ? "at least " : isAssumed ? "probably " : "";
     write(part("name"), nameOf(l, subject));
     write(part("count"), l.unread ? `unknown, of ${l.unlimited ? "no limit" : whole.format(l.limit) + perOf(l)}` : hedge + useOf(l));
     write(part("source"), sourceOf(l));
@@ -125,7 +126,7 @@ export function showBars({ limits, incomplete, verdict, overrides }, subject) {
     write(part("doubt"), doubts.filter(Boolean).join(" "));
     mark(node, "class", l.unread || isAssumed || isLow ? "unsure" : refusing.includes(nameOf(l, subject)) && "full");
     fill(node, l.unread || l.needs ? { used: 0, limit: 1 } : l);
-    node.querySelector("button").hidden = Boolean(l.rule) || !canRefund(l) || Object.keys(l.key).length === 0; // an address or everybody
+    node.querySelector("button").hidden = Boolean(l.rule || l.estimated) || !canRefund(l) || Object.keys(l.key).length === 0; // an address or everybody
     node.querySelector("button").onclick = () => offerRefund(l);
   });
 }

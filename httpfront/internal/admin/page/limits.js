@@ -241,7 +241,7 @@ async function change({ title, request }) {
     const answer = await response.json();
     if (response.status >= 500) return { text: "No answer: " + unsure }; // perhaps from a proxy
     if (!response.ok) return { text: `Nothing changed: ${answer.detail}.` };
-    if (answer.degraded) return { text: "Degraded: " + unsure };
+    if (answer.degraded) return { text: `Degraded: ${answer.warning ? `${answer.warning}.` : unsure}` };
     if (answer.reason === "concurrency") return { text: "Too late: the hold has no slot any more." };
     if (!answer.buckets.length) return { text: `Nothing changed: the ${request.action} touched no bucket.` };
     return { text: `${title.replace(/^\w+/, (verb) => pastTense[verb])} in ${list(answer.buckets.map((b) => b.bucket))} for ${describe(request)}.`, done: true };

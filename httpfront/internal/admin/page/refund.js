@@ -76,6 +76,7 @@ async function send({ fields, done }, reason) {
   const request = { buckets: [bucket], params: paramsOf(key), caller, known: true, ...fields };
   const { answer, problem, isRefused } = await read(`v1/decide?${query}`, request, { timeout: 15000 });
   if (isRefused) return { text: `Nothing changed: ${problem}` };
+  if (answer?.degraded && answer.warning) return { text: `Degraded: ${answer.warning}.` };
   if (!answer || answer.degraded)
     return { text: `No clear answer. The ${fields.action} may have been made; look at the history before you repeat it.` };
   if (!answer.buckets.length) return { text: `Nothing changed: the ${fields.action} touched no bucket.` };

@@ -1,0 +1,114 @@
+package disk
+
+import (
+	"bufio"
+	"encoding/binary"
+	"errors"
+	"hash/crc32"
+	"io"
+	"io/fs"
+	"os"
+	"sync"
+
+	"weir/cluster/snapshot"
+	"weir/internal/storage/atomicfile"
+	"weir/shard"
+)
+
+// FILE.estimates has an estimatesHead, what [shard.Estimates.Encode] writes, and the CRC-32 of both. All integers are big-endian.
+type estimatesHead struct {
+	Magic   [8]byte // its last byte is the version
+	HashKey uint64
+	At      snapshot.Clock
+}
+
+var estimatesMagic = [8]byte([]byte("weirest1"))
+
+var errNoEstimates = errors.New("the file is damaged, or has another format")
+
+func estimatesOf(path string) string { return path + ".estimates" }
+
+// savedEstimates is what a disk knows about that file.
+type savedEstimates struct {
+	mu      sync.Mutex // held while writing it
+	bytes   int64      // of the estimates in it
+	isStale bool       // the last write has failed, or the file could not be loaded
+}
+
+// SaveEstimates writes the estimates if they have changed. Without any, it removes their file.
+func (d *Disk) SaveEstimates(path string, estimates shard.Estimates) (err error) {
+	saved := &d.estimates
+	saved.mu.Lock()
+	defer saved.mu.Unlock()
+	changed, bytes := estimates.TakeChanged(), estimates.Bytes()
+	if !changed && !saved.isStale && bytes == saved.bytes {
+		return nil
+	}
+	if bytes > 0 {
+		_, err = atomicfile.Replace(estimatesOf(path), func(f *os.File) error { return d.writeEstimates(f, estimates) })
+	} else if err = os.Remove(estimatesOf(path)); errors.Is(err, fs.ErrNotExist) {
+		err = nil
+	}
+	saved.bytes, saved.isStale = bytes, err != nil
+	return err
+}
+
+func (d *Disk) writeEstimates(f *os.File, estimates shard.Estimates) error {
+	sum := crc32.NewIEEE()
+	w := bufio.NewWriter(io.MultiWriter(f, sum))
+	if err := binary.Write(w, binary.BigEndian, estimatesHead{estimatesMagic, d.local.Origin.HashKey, d.local.SavingClock()}); err != nil {
+		return err
+	}
+	if err := errors.Join(estimates.Encode(w), w.Flush()); err != nil {
+		return err
+	}
+	return binary.Write(f, binary.BigEndian, sum.Sum32())
+}
+
+// LoadEstimates loads the estimates, if there are any under this node's hash key. Call it before the cluster opens. After an
+// error nothing is loaded, and the next save replaces the file.
+func (d *Disk) LoadEstimates(path string, estimates shard.Estimates) error {
+	f, err := os.Open(estimatesOf(path))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	d.estimates.isStale = true
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	content, err := checkedContent(f)
+	if err != nil {
+		return err
+	}
+	var head estimatesHead
+	if binary.Read(content, binary.BigEndian, &head) != nil || head.Magic != estimatesMagic {
+		return errNoEstimates
+	}
+	if head.HashKey != d.local.Origin.HashKey {
+		return nil
+	}
+	_, shift := d.local.LoadingClock().Since(head.At)
+	if err := estimates.Decode(content, content.Size()-int64(binary.Size(head)), shift); err != nil {
+		return err
+	}
+	d.estimates.bytes, d.estimates.isStale = estimates.Bytes(), false
+	return nil
+}
+
+// checkedContent returns a file without the checksum at its end, if that is right.
+func checkedContent(f *os.File) (*io.SectionReader, error) {
+	info, err := f.Stat()
+	if err != nil {
+		return nil, err
+	}
+	size, sum := info.Size()-crc32.Size, crc32.NewIEEE()
+	if _, err := io.CopyN(sum, f, size); err != nil {
+		return nil, err
+	}
+	var want uint32
+	if binary.Read(f, binary.BigEndian, &want) != nil || want != sum.Sum32() {
+		return nil, errNoEstimates
+	}
+	return io.NewSectionReader(f, 0, size), nil
+}

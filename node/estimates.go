@@ -1,0 +1,30 @@
+package node
+
+import (
+	"fmt"
+	"math"
+)
+
+func (n *Node) saveEstimates() error {
+	return n.cluster.Disk().SaveEstimates(n.config.Snapshot, n.cluster.Room().Estimates())
+}
+
+// loadEstimates only logs a failure, because a fail-over loses as much.
+func (n *Node) loadEstimates() {
+	if err := n.cluster.Disk().LoadEstimates(n.config.Snapshot, n.cluster.Room().Estimates()); err != nil {
+		n.log.Warn("cannot load the estimates, so keys that had no room get their limits once more", "file", n.config.Snapshot+".estimates", "error", err)
+	}
+}
+
+// describeEstimates returns the text of the fault that the node estimates, or "" if it does not.
+func (n *Node) describeEstimates() string {
+	if n.cluster.Room().Estimates().Bytes() == 0 {
+		return ""
+	}
+	share := "under 1 %"
+	if percent := math.Round(100 * n.cluster.WrongShare()); percent > 0 {
+		share = fmt.Sprintf("about %.0f %%", percent)
+	}
+	return "estimates the counts of keys that had no room, and wrongly refuses " + share + " of new keys. " +
+		"Estimates end by themselves within one and a half windows; after a flood, weir purge ends those of a day or more"
+}

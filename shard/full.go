@@ -1,0 +1,93 @@
+package shard
+
+import "weir/leaky"
+
+// OnFull says what happens to a key if its node has no room for a new count.
+type OnFull uint8
+
+const (
+	Estimate OnFull = iota // it counts in memory that it shares with others, see outside.go. A bill is admitted instead
+	Refuse
+	Admit // it is decided as if its count were empty, and a charge is lost
+)
+
+// String returns the word in the policy file.
+func (f OnFull) String() string { return []string{"estimate", "refuse", "admit"}[f] }
+
+// SetOnFull sets what happens when there is no room for a new count.
+func (r *Room) SetOnFull(f OnFull) { r.onFull.Store(uint32(f)) }
+
+// OnFull returns what SetOnFull has set.
+func (r *Room) OnFull() OnFull { return OnFull(r.onFull.Load()) }
+
+// Estimated returns the number of takes and charges that found no room, and that an estimate has decided.
+func (r *Room) Estimated() int64 { return r.estimated.Load() }
+
+// TurnedAway returns the number of other decisions that found no room. Refused peeks count, too.
+func (r *Room) TurnedAway() (admitted, refused int64) {
+	return r.admitted.Load(), r.refused.Load() + r.early.Load()
+}
+
+// Full receives a value after a decision has found no room. The owner of the tables should
+// then sweep them.
+func (r *Room) Full() <-chan struct{} { return r.full }
+
+// peek returns the result of a peek at a count that has no room, given the result for an empty count.
+func (r *Room) peek(empty leaky.Result) leaky.Result {
+	empty.NoRoom = true
+	empty.Allowed = r.OnFull() != Refuse
+	return empty
+}
+
+// turnAway returns the result of a take from a count that has no room, given the results
+// of a take from an empty count and of a peek at it.
+func (r *Room) turnAway(taken, peeked leaky.Result) leaky.Result {
+	if res := r.peek(peeked); !res.Allowed {
+		return res
+	}
+	return unstored(taken)
+}
+
+// unstored returns the result for units that a table had no room to store.
+func unstored(res leaky.Result) leaky.Result {
+	res.NoRoom = true
+	return res
+}
+
+// countUnstored notes an action that has found no room, and gets no estimate.
+func (r *Room) countUnstored(action leaky.Action, c *leaky.Check, res leaky.Result) {
+	switch {
+	case action == leaky.Peek, c.Cost <= 0:
+	case res.Allowed:
+		r.admitted.Add(1)
+		signal(r.full)
+	default:
+		r.countRefusal()
+	}
+}
+
+func (r *Room) countEstimate() {
+	r.estimated.Add(1)
+	signal(r.full)
+}
+
+// countRefusal notes a refusal that has found no room.
+func (r *Room) countRefusal() {
+	r.refused.Add(1)
+	signal(r.full)
+}
+
+// countEarlyRefusal notes the refusal of a check that asks ahead for room.
+func (r *Room) countEarlyRefusal() {
+	r.early.Add(1)
+	signal(r.full)
+}
+
+// notePeek counts the result if it refuses a peek under [Refuse], and returns it. A take of several counts ends with
+// such a peek, and the holder cannot tell that from other peeks.
+func (r *Room) notePeek(action leaky.Action, res leaky.Result) leaky.Result {
+	if res.NoRoom && !res.Allowed && action == leaky.Peek && r.OnFull() == Refuse {
+		r.countEarlyRefusal()
+	}
+	return res
+}

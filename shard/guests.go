@@ -1,0 +1,107 @@
+package shard
+
+import (
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"weir/leaky"
+)
+
+// guest is a request that holds a slot for which the table had no room. A sketch could not release it. But it needs none:
+// a guest leaves nothing behind, so only running requests take memory, however many keys they have.
+type guest struct {
+	ticket uint64
+	until  int64
+}
+
+// guests has those of a table. Its mutex estimating protects them.
+type guests struct {
+	exist atomic.Bool
+	of    map[uint64][]guest // by the fingerprint of the count
+}
+
+// mostGuests returns how many guests all tables may have together.
+func (r *Room) mostGuests() int64 { return max(4096, r.capacity/32) }
+
+// applyWithGuests applies an action to a count of [leaky.Slots].
+func (t *Table) applyWithGuests(action leaky.Action, c *leaky.Check, now int64, changed report) leaky.Result {
+	t.estimating.Lock()
+	defer t.estimating.Unlock()
+	isOwn := func(g guest) bool { return g.ticket == c.Ticket && g.ticket != 0 }
+	present := t.keepGuests(c.Fingerprint, func(g guest) bool {
+		leaves := action == leaky.Reset || action.GivesBack() && isOwn(g)
+		return g.until > now && !leaves
+	})
+	r := row{t, c, now}
+	seats := r.survey()
+	res := r.result(seats)
+	asks := c.Cost > 0 && seats.own < 0 && !action.Adjusts()
+	switch own := slices.IndexFunc(present, isOwn); {
+	case c.Rule.Bans() && !action.Adjusts():
+		res = t.applyToWords(action, c, now, changed)
+	case own >= 0:
+		if action == leaky.Renew {
+			present[own].until = r.expiry()
+		}
+		res.NoRoom = true
+	case asks && len(present) > 0 && res.Remaining <= int64(len(present)):
+		res.Allowed = false
+		res.RetryAfter = min(seatWait, c.Rule.Window())
+	default:
+		if res = t.applyToWords(action, c, now, changed); !res.NoRoom {
+			break
+		}
+		res = r.result(seats)
+		res.NoRoom = true
+		res.Allowed = t.room.guests.Load() < t.room.mostGuests()
+		if action.Takes() {
+			t.room.countEstimate()
+		}
+		if action.Takes() && res.Allowed {
+			present = append(present, guest{c.Ticket, r.expiry()})
+			t.setGuests(c.Fingerprint, present)
+		}
+	}
+	res.Remaining -= int64(len(present))
+	for _, g := range present {
+		res.ResetAfter = max(res.ResetAfter, time.Duration(g.until-now))
+	}
+	return res
+}
+
+// keepGuests removes the other guests of a count, and returns those that stay.
+func (t *Table) keepGuests(fingerprint uint64, stays func(guest) bool) []guest {
+	present := slices.DeleteFunc(t.guests.of[fingerprint], func(g guest) bool { return !stays(g) })
+	t.setGuests(fingerprint, present)
+	return present
+}
+
+func (t *Table) setGuests(fingerprint uint64, present []guest) {
+	g := &t.guests
+	t.room.guests.Add(int64(len(present) - len(g.of[fingerprint])))
+	switch {
+	case len(present) == 0:
+		delete(g.of, fingerprint)
+	case g.of == nil:
+		g.of = map[uint64][]guest{fingerprint: present}
+	default:
+		g.of[fingerprint] = present
+	}
+	if len(g.of) == 0 {
+		g.of = nil // a map never shrinks
+	}
+	g.exist.Store(g.of != nil)
+}
+
+// sweepGuests removes the guests whose slots have expired.
+func (t *Table) sweepGuests(now int64) {
+	if !t.guests.exist.Load() {
+		return
+	}
+	t.estimating.Lock()
+	defer t.estimating.Unlock()
+	for fingerprint := range t.guests.of {
+		t.keepGuests(fingerprint, func(g guest) bool { return g.until > now })
+	}
+}

@@ -1,0 +1,120 @@
+package shard
+
+import (
+	"weir/leaky"
+)
+
+// This file decides whether a key counts in the table or outside it.
+//
+// Under [Estimate], a key without room counts in the node's sketch, which can only count too high. Each unit counts there for
+// one to one and a half windows. So the key gets at most its limit in any window, which every kind permits.
+//
+// A key counts either in the table or in the sketch:
+//
+//   - With a count of its own it never reads the sketch, so no flood reaches it, and it takes no lock.
+//   - If it gets room, its count begins with its estimate. A period keeps those units apart, see inherited.go.
+//   - A count moves back if it is dropped, see [Table.KeepEstimate], or if it rolls and gets no room for its next cell.
+//
+// Nothing can be taken out of a sketch, so refunds and resets do not reach it. Other nodes get no copy.
+//
+// The first call that finds no room opens a sheet. A call for the same key that is under way at that instant, and still
+// finds room, misses its units.
+
+// applyToCount applies an action as if the count had no penalty.
+func (t *Table) applyToCount(action leaky.Action, c *leaky.Check, now int64, changed report) leaky.Result {
+	if isIdle := t.room.sketch.Idle() && !t.guests.exist.Load(); isIdle || !t.mayHaveEstimate(c) {
+		res := t.applyToWords(action, c, now, changed)
+		if !res.NoRoom {
+			return res
+		}
+		if !t.room.estimates(c) {
+			t.room.countUnstored(action, c, res)
+			return res
+		}
+	}
+	if c.Rule.Traits().Tickets {
+		return t.applyWithGuests(action, c, now, changed)
+	}
+	if !action.GivesBack() && t.hasCount(c, now) {
+		if res := t.applyToOwn(action, c, now, changed); !isUnstored(res) {
+			return res
+		}
+	}
+	t.estimating.Lock()
+	defer t.estimating.Unlock()
+	return t.applyWithEstimate(action, c, now, changed)
+}
+
+// mayHaveEstimate reports whether any key of the check's rule counts outside the table.
+func (t *Table) mayHaveEstimate(c *leaky.Check) bool {
+	switch {
+	case !t.room.estimates(c):
+		return false
+	case c.Rule.Traits().Tickets:
+		return t.guests.exist.Load()
+	}
+	return !c.Rule.Bans() && t.room.hasSheets(c)
+}
+
+// isUnstored reports whether a result of the table admits units for which it has no room.
+func isUnstored(res leaky.Result) bool { return res.NoRoom && res.Allowed }
+
+// peekAtUnit returns what the table says about one further unit of a count without slots.
+func (t *Table) peekAtUnit(c *leaky.Check, now int64) leaky.Result {
+	if c.Rule.Traits().Cells > 0 { // only this call allocates its check
+		return t.applyToSpan(leaky.Peek, &leaky.Check{Fingerprint: c.Fingerprint, Rule: c.Rule, Cost: 1}, now, ignoreChange)
+	}
+	return t.peek(&leaky.Check{Fingerprint: c.Fingerprint, Rule: c.Rule, Cost: 1}, now)
+}
+
+func (t *Table) hasCount(c *leaky.Check, now int64) bool {
+	return c.Rule.Used(t.peekAtUnit(c, now)) > 0
+}
+
+// applyWithEstimate applies an action to a key that may have no count of its own. The caller must hold estimating.
+func (t *Table) applyWithEstimate(action leaky.Action, c *leaky.Check, now int64, changed report) leaky.Result {
+	if !action.GivesBack() && t.hasCount(c, now) {
+		res := t.applyToOwn(action, c, now, changed)
+		if !isUnstored(res) || action == leaky.Peek {
+			return res
+		}
+		t.moveCells(c, now, changed)
+	}
+	e := estimate{table: t, check: c, now: now}
+	e.read()
+	kind := c.Rule.Traits()
+	canBeCharged := kind.Drains || kind.Counts
+	switch {
+	case action == leaky.Peek:
+		return e.peek()
+	case action.Takes():
+		return e.take(changed)
+	case action == leaky.Charge && canBeCharged && c.Cost > 0:
+		return e.spend(action, changed)
+	}
+	res := t.applyToOwn(action, c, now, changed)
+	if t.hasCount(c, now) {
+		return res
+	}
+	t.inherit(c, 0, now, changed)
+	if e.units == 0 {
+		return res
+	}
+	return e.balance(action) // those units stay
+}
+
+// moveCells moves the units of a rolling count to the sketch.
+func (t *Table) moveCells(c *leaky.Check, now int64, changed report) {
+	if c.Rule.Traits().Cells == 0 { // the count has only expired meanwhile
+		return
+	}
+	s := span{table: t, check: c, now: ceilTick(now)}
+	s.locate()
+	counts := s.counts(make([]int64, 0, maxLive))
+	for age, units := range counts {
+		if units > 0 && !t.room.sketch.Add(classOf(c), c.Fingerprint, units, now, s.returns(int64(age), units)-now) {
+			return
+		}
+	}
+	s.refund(counts, leaky.MaxCost, changed)
+}
