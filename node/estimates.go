@@ -12,7 +12,8 @@ func (n *Node) saveEstimates() error {
 // loadEstimates only logs a failure, because a fail-over loses as much.
 func (n *Node) loadEstimates() {
 	if err := n.cluster.Disk().LoadEstimates(n.config.Snapshot, n.cluster.Room().Estimates()); err != nil {
-		n.log.Warn("cannot load the estimates, so keys that had no room get their limits once more", "file", n.config.Snapshot+".estimates", "error", err)
+		n.log.Warn("cannot load the estimates, so keys that had no room get their limits once more",
+			"file", n.config.Snapshot+".estimates", "error", err, "hint", "the next save replaces the file; if this recurs, check the disk")
 	}
 }
 
@@ -25,6 +26,5 @@ func (n *Node) describeEstimates() string {
 	if percent := math.Round(100 * n.cluster.WrongShare()); percent > 0 {
 		share = fmt.Sprintf("about %.0f %%", percent)
 	}
-	return "estimates the counts of keys that had no room, and wrongly refuses " + share + " of new keys. " +
-		"Estimates end by themselves within one and a half windows; after a flood, weir purge ends those of a day or more"
+	return "estimates the counts of keys that had no room, and wrongly refuses " + share + " of new keys"
 }

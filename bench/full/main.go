@@ -27,6 +27,7 @@ type node struct {
 	room   *shard.Room
 	tables [ring.Partitions]*shard.Table
 	now    int64
+	check  leaky.Check // of the latest take, so that none is allocated
 }
 
 func newNode(onFull shard.OnFull) *node {
@@ -40,8 +41,8 @@ func newNode(onFull shard.OnFull) *node {
 
 // take takes a unit for an invented key, and reports whether it was allowed.
 func (n *node) take(rule leaky.Rule, key uint64) bool {
-	c := leaky.Check{Fingerprint: key | 1, Rule: rule.EndingIn(month - time.Duration(n.now-start)), Cost: 1, Unbilled: true}
-	return n.tables[key%ring.Partitions].Apply(leaky.Take, &c, n.now, func(uint64) {}).Allowed
+	n.check = leaky.Check{Fingerprint: key | 1, Rule: rule.EndingIn(month - time.Duration(n.now-start)), Cost: 1, Unbilled: true}
+	return n.tables[key%ring.Partitions].Apply(leaky.Take, &n.check, n.now, func(uint64) {}).Allowed
 }
 
 func (n *node) sweep() {
@@ -119,7 +120,7 @@ func shares(b *strings.Builder) {
 		for _, requests := range slices.Compact([]int{1, int(min(l.limit, 5))}) {
 			fmt.Fprintf(b, "| %s | %d |", l.name, requests)
 			for times := 2; times <= 16; times *= 2 {
-				fmt.Fprintf(b, " %.1f %% |", 100*l.refusedShare(times*capacity/2, requests))
+				fmt.Fprintf(b, " %.1f %% |", 100*l.refusedShare(times*capacity/2/requests, requests))
 			}
 			b.WriteString("\n")
 		}
@@ -174,8 +175,8 @@ func main() {
 
 ## Honest new visitors who are refused
 
-In each window, a flood brings so many times the 32,768 invented keys that such a node has room for. Time is virtual. Each figure is the
-share of 5,000 visitors in the third window, or in the whole month, during which no count is dropped.
+32,768 requests with invented keys fill such a node. In each window, a flood brings so many times that number. Time is virtual.
+Each figure is the share of 5,000 visitors in the third window, or in the whole month, during which no count is dropped.
 
 `)
 	shares(&b)

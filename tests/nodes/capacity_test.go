@@ -83,6 +83,8 @@ func TestSurvivorsThatAreFullAdviseNoPurge(t *testing.T) {
 		board := n.Cluster().Faults()
 		nodetest.Eventually(t, "the node drops counts", func() bool { return strings.Contains(board.Text(faults.Full), "so it drops") })
 		_, advice, _ := strings.Cut(board.Text(faults.Full), " so far. ")
+		advice, _, _ = strings.Cut(advice, ". It also estimates ")
+		same(t, "a purge is advised", strings.Contains(board.Text(faults.Full), "purge"), false)
 		same(t, "its advice", advice, "That happened while a member was missing, so they may be real customers. "+
 			"See that all members run. Before the next restart, add a node unless there is a primary; then add memory")
 	}

@@ -200,12 +200,12 @@ tests:
       - {expr: *firing, eval_time: 3m, exp_samples: [{labels: '{alertname="WeirIsFull", instance="a"}', value: 1}]}
       - {expr: *firing, eval_time: 8m, exp_samples: []}
 
-  - name: A node estimates from 2m on, and refuses new keys wrongly from 6m on.
+  - name: A node estimates from 2m on, and refuses new keys wrongly from 6m on, until a purge at 8m.
     interval: 15s
     input_series:
       - {series: 'up{job="weir", instance="a"}', values: "1x40"}
-      - {series: 'weir_estimate_bytes{job="weir", instance="a"}', values: "0x7 4000000x32"}
-      - {series: 'weir_estimate_wrong_ratio{job="weir", instance="a"}', values: "0x15 0.001x7 0.02x16"}
+      - {series: 'weir_estimate_bytes{job="weir", instance="a"}', values: "0x7 4000000x24 0x7"}
+      - {series: 'weir_estimate_wrong_ratio{job="weir", instance="a"}', values: "0x15 0.001x7 0.02x8 0x7"}
     promql_expr_test:
       - {expr: *firing, eval_time: 1m45s, exp_samples: []}
       - {expr: *firing, eval_time: 5m, exp_samples: [{labels: '{alertname="WeirEstimates", instance="a"}', value: 1}]}
@@ -214,6 +214,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="WeirEstimates", instance="a"}', value: 1}
           - {labels: '{alertname="WeirEstimatesRefuseWrongly", instance="a"}', value: 1}
+      - {expr: *firing, eval_time: 9m, exp_samples: []}
 
   - name: The roll-out of a policy takes 13 minutes.
     interval: 15s
