@@ -30,7 +30,7 @@ func (*initFlags) Run(stdout io.Writer) error {
 // Execute prints whether a policy file or the files of domains are valid, and each mistake
 // with its line.
 func (f *checkFlags) Execute(stdout, stderr io.Writer) (status int, err error) {
-	p, summary, warnings, err := summarize(f.File)
+	p, summary, warnings, err := summarize(f.File, stderr)
 	for _, w := range warnings {
 		fmt.Fprintf(stderr, "%s:%d: warning: %s\n", w.File, w.Line, w.Text)
 	}
@@ -204,13 +204,13 @@ func quoteFew(names []string) string {
 
 // summarize describes a file or directory. It reads a file only once, because it may be a pipe. The policy is nil
 // for files of domains.
-func summarize(path string) (*policy.Policy, string, []file.Problem, error) {
+func summarize(path string, notes io.Writer) (*policy.Policy, string, []file.Problem, error) {
 	if isDirectory(path) {
 		files, err := file.ReadDomains(path)
 		if err != nil {
 			return nil, "", nil, err
 		}
-		summary, warnings, err := summarizeDomains(files)
+		summary, warnings, err := summarizeDomains(notes, path, files)
 		if len(files) == 0 {
 			warnings = append(warnings, file.Problem{File: path, Line: 1, Text: "the directory has no files, so nothing is limited; add one with a domain and its descriptors"})
 		}
@@ -221,7 +221,7 @@ func summarize(path string) (*policy.Policy, string, []file.Problem, error) {
 		return nil, "", nil, err
 	}
 	if file.IsDomain(data) {
-		summary, warnings, err := summarizeDomains(map[string][]byte{path: data})
+		summary, warnings, err := summarizeDomains(notes, path, map[string][]byte{path: data})
 		return nil, summary, warnings, err
 	}
 	p, warnings, err := file.Parse(path, data)
@@ -236,13 +236,28 @@ func summarize(path string) (*policy.Policy, string, []file.Problem, error) {
 }
 
 // summarizeDomains names no hash, because that of a node also depends on its policy file.
-func summarizeDomains(files map[string][]byte) (string, []file.Problem, error) {
+func summarizeDomains(notes io.Writer, path string, files map[string][]byte) (string, []file.Problem, error) {
 	p, warnings, err := file.ParseDomains(new(policy.Policy), files)
 	if err != nil {
 		return "", nil, err
 	}
+	noteLongWindows(notes, path, p)
 	_, limits := p.CountDomains()
 	return fmt.Sprintf("files for Envoy %d, limits %d", len(files), limits), warnings, nil
+}
+
+// noteLongWindows prints a line for the domains whose counts of a day or more begin anew in an upgrade from 0.21.
+func noteLongWindows(w io.Writer, path string, p *policy.Policy) {
+	var domains []string
+	for d, r := range p.DescriptorRules() {
+		if !d.NamesWindows && r.Limit.Rule.Window() >= time.Duration(policy.Day) {
+			domains = append(domains, d.Name)
+		}
+	}
+	if slices.Sort(domains); domains != nil {
+		fmt.Fprintf(w, "%s: note: limits of a day or more in %s count in fixed windows, so an upgrade from weir 0.21 starts them again from 0; "+
+			"to keep those counts, first write fixed_windows: false below domain\n", path, quoteFew(domains))
+	}
 }
 
 // loadLimits returns the policy of --policy with the domains of --envoy-config.

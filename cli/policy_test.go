@@ -49,6 +49,23 @@ func TestCommandsCheckFilesOfDomains(t *testing.T) {
 	}
 }
 
+func TestCheckNotesLongLimitsThatAnUpgradeWouldRestart(t *testing.T) {
+	t.Parallel()
+	const note = `: note: limits of a day or more in "shop" count in fixed windows, so an upgrade from weir 0.21 starts them again from 0; ` +
+		"to keep those counts, first write fixed_windows: false below domain\n"
+	for _, c := range []struct {
+		unit, field string
+		isNoted     bool
+	}{{"day", "", true}, {"month", "", true}, {"hour", "", false}, {"day", "fixed_windows: false", false}, {"day", "fixed_windows: true", false}} {
+		path := writeLimits(t, "domain: shop\ndescriptors: [{key: k, rate_limit: {unit: "+c.unit+", requests_per_unit: 5}}]\n"+c.field)
+		want := ""
+		if c.isNoted {
+			want = path + note
+		}
+		expect(t, exitOK, path+": good: files for Envoy 1, limits 1\n", want, "policy", "check", path)
+	}
+}
+
 func TestCheckWarnsOfParamsThatPathsLack(t *testing.T) {
 	t.Parallel()
 	const buckets = `version: 1
