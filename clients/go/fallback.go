@@ -81,6 +81,9 @@ func (l *localLimiter) take(caller *Caller) (wait time.Duration) {
 	return wait
 }
 
+// translated has the IPv4 visitors of a site that has only IPv6.
+var translated = netip.MustParsePrefix("64:ff9b::/96")
+
 // keyOf returns the hash of the account, or else of the IPv4 address or the /64.
 func (l *localLimiter) keyOf(caller *Caller) (key uint64, ok bool) {
 	if caller.Account != "" {
@@ -89,6 +92,9 @@ func (l *localLimiter) keyOf(caller *Caller) (key uint64, ok bool) {
 	addr, _ := netip.ParseAddr(strings.Trim(caller.IP, "[] "))
 	if withPort, err := netip.ParseAddrPort(caller.IP); err == nil {
 		addr = withPort.Addr()
+	}
+	if translated.Contains(addr) {
+		addr = netip.AddrFrom4([4]byte(addr.AsSlice()[12:]))
 	}
 	addr = addr.Unmap()
 	network, _ := addr.Prefix(min(addr.BitLen(), 64))

@@ -51,6 +51,9 @@ export class LocalLimiter {
   }
 }
 
+/** Mapped addresses, and the IPv4 visitors of a site that has only IPv6. */
+const prefixesOfIPv4 = ["0:0:0:0:0:ffff", "64:ff9b:0:0:0:0"];
+
 /** Returns one spelling of an IPv4 address or of the /64 of an IPv6 address, or undefined for any other text. */
 function networkOf(ip: string): string | undefined {
   const ipv4 = /^(\d+\.\d+\.\d+\.\d+)(:\d+)?$/.exec(ip.trim())?.[1];
@@ -58,10 +61,11 @@ function networkOf(ip: string): string | undefined {
   const url = `http://[${address}]`;
   if (!URL.canParse(url)) return undefined;
   const canonical = new URL(url).hostname.slice(1, -1);
-  if (/^::ffff:\w+:\w+$/.test(canonical)) return canonical;
   const [head = [], tail = []] = canonical.split("::").map((part) => part.split(":").filter(Boolean));
   const zeros = Array(Math.max(8 - head.length - tail.length, 0)).fill("0");
-  return [...head, ...zeros, ...tail].slice(0, 4).join(":");
+  const groups = [...head, ...zeros, ...tail];
+  const isIPv4 = prefixesOfIPv4.includes(groups.slice(0, 6).join(":"));
+  return (isIPv4 ? groups.slice(6) : groups.slice(0, 4)).join(":");
 }
 
 /** Returns 53 bits, so that a long account takes no more memory than a short one. */

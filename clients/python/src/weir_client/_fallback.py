@@ -13,6 +13,7 @@ _MAX_WINDOW = 366 * 86_400
 # Bounds the memory. A caller is forgotten only after so many others have come since its last request.
 _CALLERS_PER_GENERATION = 40_000
 _AROUND_ADDRESS = re.compile(r"^\[|[%\]].*")
+_TRANSLATED = ipaddress.ip_network("64:ff9b::/96")  # the IPv4 visitors of a site that has only IPv6
 
 
 @dataclass(frozen=True)
@@ -75,6 +76,8 @@ def _name_of(caller: JSON) -> bytes | None:
         address = ipaddress.ip_address(text)
     except ValueError:
         return None
+    if address in _TRANSLATED:
+        return address.packed[12:]
     return (getattr(address, "ipv4_mapped", None) or address).packed[:8]
 
 
