@@ -27,6 +27,7 @@ buckets:
   monthly: {limit: 5000, period: month, key: [params.org], report: true, refund_on: [4xx, 5xx]}
   hourly:  {limit: 5000, period: hour, key: [params.org], report: true}
   logins:  {limit: 5, window: 1h, key: [params.org]}
+  coupons: {limit: 1, period: month, key: [params.org]}
 routes:
   "*": [user]
 `

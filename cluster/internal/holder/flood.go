@@ -12,7 +12,7 @@ import (
 // usedOnce is a counter that has begun while the node was filling up, and has counted only one request.
 type usedOnce struct {
 	cost, at int64
-	units int64 // after that request, which may have brought an estimate along
+	units    int64 // after that request, which may have brought an estimate along
 	class    shard.Class
 }
 
