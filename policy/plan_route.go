@@ -26,6 +26,9 @@ func (p *Policy) planRequest(plan *Plan, keys Keys, req *Request) error {
 		return p.planRequestPath(plan, keys, req)
 	}
 	plan.Route, plan.Params = req.Route, req.Params
+	if plan.arrival.PathParams != nil {
+		plan.Params = plan.arrival.PathParams
+	}
 	name := req.Route
 	if path, isConnect := strings.CutPrefix(name, "CONNECT "); isConnect { // see matcher.find
 		name = "GET " + path

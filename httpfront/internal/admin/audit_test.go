@@ -62,3 +62,22 @@ routes:
 		same(t, fields+" "+answer, status, want)
 	}
 }
+
+func TestSupportRefundsByAPathWithALongSegment(t *testing.T) {
+	const rules = `version: 1
+buckets: {pages: {limit: 50, period: hour, key: [params.org]}}
+routes:
+  GET /orgs/:org/:page: [pages]
+  "*": []
+`
+	n := team{start(t, setup{Rules: rules, Tokens: teamTokens})}
+	long := strings.Repeat("x", 300)
+	for path, want := range map[string]int{
+		"/orgs/a/" + long:                              200,
+		"/orgs/" + long + "/p":                         200,
+		"/orgs/" + long + "a/p;/../../" + long + "b/p": 403,
+	} {
+		status, answer := n.call("sam", "POST /v1/decide", `{"action":"refund","method":"GET","path":"`+path+`"}`)
+		same(t, strings.ReplaceAll(path, long, "LONG")+" "+answer, status, want)
+	}
+}
