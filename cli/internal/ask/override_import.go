@@ -28,6 +28,7 @@ const (
 	longListTimeout = 30 * time.Second
 
 	maxLookUps = 1000 // of single customers; for more, an import reads the list of all
+	maxUnended = 20   // overrides that the warnings name
 )
 
 // OverrideImport sets the overrides of a CSV file.
@@ -116,12 +117,16 @@ func (o *OverrideImport) warnOfUnended(file *importFile) {
 	if len(subjects) > maxLookUps {
 		subjects = []override.Subject{{}} // all
 	}
+	unended := 0
 	warn := func(page *overridePage, _ string) error {
 		for _, j := range page.Overrides {
 			subject, _ := j.Subject()
 			key := override.Key(subject, j.Name)
 			if line := lines[key]; line > 0 {
-				file.warnings = append(file.warnings, describeUnended(subject, j.Name, line))
+				unended++
+				if unended <= maxUnended {
+					file.warnings = append(file.warnings, describeUnended(subject, j.Name, line))
+				}
 				delete(lines, key) // several rows may have the subject
 			}
 		}
@@ -131,8 +136,11 @@ func (o *OverrideImport) warnOfUnended(file *importFile) {
 	for _, s := range subjects {
 		if err := list.eachPage(s, warn); err != nil {
 			file.warnings = append(file.warnings, "Not checked: whether stored overrides of the skipped rows go on: "+err.Error())
-			return
+			break
 		}
+	}
+	if more := unended - maxUnended; more > 0 {
+		file.warnings = append(file.warnings, "The same holds for "+number(more)+" more; weir help override import says how to remove many")
 	}
 }
 
