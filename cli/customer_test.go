@@ -57,8 +57,6 @@ func TestWhyShowsWhereALimitComesFrom(t *testing.T) {
 	c := startReporting(t)
 	c.spend("acme", 5000, `,"billing_day":15`)
 	same(t, "spent without a refusal", c.run("why --param org=acme"), `1 org=acme is limited now: refused by bucket monthly, with 5,000 of 5,000 used, until 2026-01-15 00:00 UTC
-Not examined: team and user
-user needs the account: add --account ID
 
 BUCKET    USED  LIMIT  ALL BACK BY           LIMIT FROM
 monthly  5,000  5,000  2026-01-15 00:00 UTC  policy
@@ -118,7 +116,7 @@ func TestWhyAppliesNewOverridesToRefusals(t *testing.T) {
 func TestWhySaysWhatItDoesNotKnow(t *testing.T) {
 	t.Parallel()
 	c := startReporting(t)
-	same(t, "unused", c.firstLine("why --param team=a"), "0 No limit of team=a refuses now, or has refused in the last ten minutes")
+	same(t, "unused", c.firstLine("why --param team=a"), "0 team=a"+unknown)
 	c.Decide(`{"buckets":["team"],"params":{"team":"a"},"action":"charge","cost":10}`)
 	same(t, "assumed", c.run("why --param team=a"), `1 team=a may be limited now: unless its requests bring a higher limit, they are refused by bucket team, with 10 of 10 used, until 2026-02-01 00:00 UTC
 Not examined: monthly and user

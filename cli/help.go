@@ -118,7 +118,7 @@ SIGTERM or Ctrl-C stops the proxy, and SIGHUP reloads --policy. It reads --token
 
 A wrong token or certificate keeps the proxy from starting, but nodes that are down do not. --when-away also applies if the policy loses its route "*".
 
-With --header key, weir why and overrides need the key's hash: printf KEY | sha256sum | cut -c1-32. A request with an ambiguous header of --header, such as a repeated one, gets 400, because the application must read the same value as weir.
+With --header key, params.key is the first 32 hex digits of the key's SHA-256. A request with an ambiguous header of --header, such as a repeated one, gets 400, because the application must read the same value as weir.
 
 A socket from systemd (LISTEN_FDS) takes the place of --listen. No variable sets a flag of the proxy.`
 }

@@ -77,7 +77,8 @@ func TestHistoryListsWhoChangedWhat(t *testing.T) {
 `)
 	same(t, "an import by support", run(supportFile, "override import "+customers),
 		"weir: NODE: HTTP 403: the role support works on one customer at a time; send one override, not a list\n")
-	same(t, "no customer", run(supportFile, "history"), "weir: name the customer with one of --account ID and --param NAME=VALUE\n")
+	same(t, "no customer", run(supportFile, "history"),
+		"weir: name the customer with one of --account ID, --param NAME=VALUE and --key-stdin\n")
 }
 
 // refusingAddress returns an address of loopback on which nothing listens. A free port of 127.0.0.1 could go to

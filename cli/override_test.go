@@ -95,7 +95,7 @@ org=acme  -     no plan, zone Asia/Tokyo  2027-01-03 15:00 UTC  anna (unverified
 	same(t, "unblock", c.run("unblock --param org=acme"), "0 org=acme is no longer blocked\n"+inMemory)
 
 	for args, want := range map[string]string{
-		"override set --flag PRO":                                "name the customer with one of --account ID and --param NAME=VALUE",
+		"override set --flag PRO":                                "name the customer with one of --account ID, --param NAME=VALUE and --key-stdin",
 		"override set --param acme":                              "--param: write a name and a value, as in org=acme",
 		"override remove --param org=a --param org=b":            "--param: give it once; a customer is one value of one param",
 		"override set --account 1 --limit 5":                     `--limit: write a bucket and a number, as in monthly=10000, not "5"`,

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
 	"strconv"
 	"time"
 
 	"weir/cli/internal/console"
+	"weir/internal/apikey"
 	"weir/internal/english"
 	"weir/limiter/customers/preview"
 	"weir/limiter/engine"
@@ -61,29 +61,42 @@ func (f *checkFlags) Execute(stdout, stderr io.Writer) (status int, err error) {
 	return console.ExitOK, nil
 }
 
-// warnOfSentParams prints a line for each param that a key needs and a route's path lacks. Many correct policies
-// have one, so [file.Parse] does not warn of it: nodes would log that at every start.
+// warnOfSentParams prints one line for the params that a key needs and a route's path lacks. Many correct policies
+// have some, so [file.Parse] does not warn of them: nodes would log that at every start.
 func warnOfSentParams(w io.Writer, path string, p *policy.Policy) {
-	warn := func(isRequired bool, effect string) {
-		buckets, routes := map[string][]string{}, map[string][]string{} // by param
-		for _, route := range preview.RoutesOf(p) {
-			for _, listed := range route.Buckets {
-				for _, param := range listed.Bucket.KeyParams {
-					isSupplied := route.HasParam(param) || param == route.Rest || p.ForwardAuth.Params[param] != ""
-					if !isSupplied && !listed.Bucket.Optional && requiresParam(p, route, param) == isRequired {
-						buckets[param] = append(buckets[param], listed.Bucket.Name)
-						routes[param] = append(routes[param], route.Name)
-					}
+	var params, buckets, routes []string
+	required := 0
+	for _, route := range preview.RoutesOf(p) {
+		for _, listed := range route.Buckets {
+			for _, param := range listed.Bucket.KeyParams {
+				isSupplied := route.HasParam(param) || param == route.Rest || p.ForwardAuth.Params[param] != ""
+				if isSupplied || listed.Bucket.Optional {
+					continue
+				}
+				params = append(params, "params."+param)
+				buckets = append(buckets, listed.Bucket.Name)
+				routes = append(routes, route.Name)
+				if requiresParam(p, route, param) {
+					required++
 				}
 			}
 		}
-		for _, param := range slices.Sorted(maps.Keys(routes)) {
-			fmt.Fprintf(w, "%s: warning: no path supplies params.%s to %s on %s; %s\n",
-				path, param, quoteFew(buckets[param]), quoteFew(routes[param]), effect)
-		}
 	}
-	warn(true, "requests get 400 unless they send it")
-	warn(false, "requests without it pass, but would get 400 once the limit is enforced")
+	effect := "requests get 400 unless they send it"
+	switch {
+	case len(params) == 0:
+		return
+	case required == 0:
+		effect = "requests without it pass, but would get 400 once the limit is enforced"
+	case required < len(params):
+		effect = "requests without it get 400 where the limit is enforced"
+	}
+	if slices.Contains(params, "params."+apikey.Param) {
+		effect += ". weir proxy --header key=NAME always sends params.key"
+	}
+	params = slices.Compact(slices.Sorted(slices.Values(params)))
+	fmt.Fprintf(w, "%s: warning: no path supplies %s to %s on %s; %s\n",
+		path, english.List(params, "or"), quoteFew(buckets), quoteFew(routes), effect)
 }
 
 // requiresParam reports whether an enforced bucket of the route makes a request without the param fail.

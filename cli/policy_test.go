@@ -81,7 +81,7 @@ buckets:
 		`{GET /:org/:model: [monthly, tokens, extra], "GET /a/b/{org...}": [monthly], "*": []}`: "",
 		`{GET /a/:org: [monthly], GET /b/:tenant: [monthly]}`:                                   warning("org", `"GET /b/:tenant"`, `"monthly"`),
 		`{GET /:model: [monthly, tokens], "*": [monthly]}`:                                      warning("org", `"GET /:model" and "*"`, `"monthly" and "tokens"`),
-		`{GET /a: [tokens]}`: warning("model", `"GET /a"`, `"tokens"`) + warning("org", `"GET /a"`, `"tokens"`),
+		`{GET /a: [tokens]}`: warning("model or params.org", `"GET /a"`, `"tokens"`),
 		`{GET /a: &m [monthly], GET /b: *m, GET /c: *m, GET /d: *m, GET /e: *m}`:      warning("org", `"GET /a", "GET /b", "GET /c" and 2 more`, `"monthly"`),
 		"{GET /a: [monthly]}\nforward_auth: {from: 10.0.0.0/8, params: {org: x-org}}": "",
 	} {
@@ -108,10 +108,12 @@ buckets:
 		return fmt.Sprintf("FILE: warning: no path supplies params.org to %q on %q; "+
 			"requests without it pass, but would get 400 once the limit is enforced\n", bucket, route)
 	}
+	const both = `FILE: warning: no path supplies params.org to "trial" and "monthly" on "GET /b" and "GET /a"; ` +
+		"requests without it get 400 where the limit is enforced\n"
 	for rest, want := range map[string]string{
 		"routes: {GET /b: [trial]}":                                          passes("trial", "GET /b"),
 		"routes: {GET /b/:org: [trial]}":                                     "",
-		"routes: {GET /b: [trial], GET /a: [monthly]}":                       fails(`"monthly"`) + passes("trial", "GET /b"),
+		"routes: {GET /b: [trial], GET /a: [monthly]}":                       both,
 		"routes: {GET /a: [trial, monthly]}":                                 fails(`"trial" and "monthly"`),
 		"routes: {GET /a: [monthly]}\nswitches: {disable_rate_limits: true}": passes("monthly", "GET /a"),
 	} {

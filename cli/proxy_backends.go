@@ -21,6 +21,7 @@ import (
 
 	weir "weir/clients/go"
 	"weir/internal/overview"
+	"weir/limiter/engine"
 	"weir/node"
 	"weir/node/daemon"
 	"weir/policy"
@@ -54,6 +55,7 @@ func (f *proxyFlags) openNode(running context.Context, c proxy.Config, out outpu
 		DroppedLogLines: out.stderr.Dropped,
 		Metrics:         c.Metrics.Collectors(),
 		ShowAccounts:    f.ShowAccounts,
+		Proxy:           &engine.Proxy{HashesKeys: c.Headers["key"] != "", SendsPlans: c.Headers["flags"]+c.Headers["scopes"] != ""},
 		CheckPolicy:     requireFallback,
 		LacksStorage:    f.Snapshot == "" && !f.InMemory,
 	}

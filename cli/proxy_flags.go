@@ -21,6 +21,7 @@ type proxyFlags struct {
 	To          string   `help:"The application: http://HOST:PORT, https://, h2c:// or unix:///PATH. Required." placeholder:"URL" env:"-"`
 	TrustedHops *int     `help:"How many addresses your own proxies append to X-Forwarded-For; 0 if visitors connect directly. Required." placeholder:"N" env:"-"`
 	Header      []string `help:"Take a field from a header: ip, account, flags, scopes, key or params.NAME, which replaces a param of the path. Repeatable." placeholder:"FIELD=HEADER" env:"-"`
+	Basic       string   `help:"With --header key: a regular expression for the keys that clients send as the password or name of Basic, or whole. Without it, such requests count by address." placeholder:"PATTERN" env:"-"`
 	Admin       string   `help:"Serve /healthz, /readyz and /metrics. With --policy it is the node's admin port: on loopback, and 127.0.0.1:8081 if not given." placeholder:"HOST:PORT" env:"-"`
 
 	DrainTimeout time.Duration `help:"How long requests may go on after a signal to stop." default:"20s" placeholder:"DURATION" env:"-"`
@@ -58,6 +59,12 @@ func (f *proxyFlags) config() (c proxy.Config, err error) {
 	}
 	if c.Headers, err = proxy.ParseHeaders(f.Header, c.TrustedHops); err != nil {
 		return c, fmt.Errorf("--header: %w", err)
+	}
+	if f.Basic != "" && c.Headers["key"] == "" {
+		return c, errors.New("--basic: also give --header key=Authorization")
+	}
+	if c.Basic, err = proxy.ParseBasic(f.Basic); err != nil {
+		return c, fmt.Errorf("--basic: %w", err)
 	}
 	return c, nil
 }

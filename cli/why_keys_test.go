@@ -12,7 +12,8 @@ func (c withCustomers) expectLimited(why, request string, limited bool) {
 	c.Helper()
 	output := c.run("why " + why)
 	want := map[bool]string{true: "1 false", false: "0 true"}[limited]
-	same(c.T, "why "+why+"\n"+output, fmt.Sprint(output[:2], strings.Contains(output, "is not limited now")), want)
+	isFree := strings.Contains(output, "is not limited now") || strings.Contains(output, unknown)
+	same(c.T, "why "+why+"\n"+output, fmt.Sprint(output[:2], isFree), want)
 	same(c.T, "the request is refused", fmt.Sprint(strings.Contains(c.Decide(request), `"allowed":false`)), fmt.Sprint(limited))
 }
 

@@ -23,7 +23,7 @@ func TestWhyKnowsTheCostOfARoute(t *testing.T) {
 	t.Parallel()
 	const bucket = "limit: 15, period: month, key: [params.org], report: true"
 	c := startThree(t, withBucketM(bucket, "{m: 10}"))
-	c.expectVerdict(whyOrg, "0 org=a is not limited now", requestOrg, true)
+	c.expectVerdict(whyOrg, "0 org=a"+unknown, requestOrg, true)
 	c.expectVerdict(whyOrg, "1 org=a is limited now: refused by bucket m, with 5 left; GET /:org costs 10", requestOrg, false)
 	c.run("override set --param org=b --limit m=5")
 	c.expectVerdict("why --param org=b", "0 org=b is not limited now\nm has 5 left; GET /:org costs 10, which is above its limit",
@@ -33,7 +33,7 @@ func TestWhyKnowsTheCostOfARoute(t *testing.T) {
 func TestWhyTellsAPaidFeatureFromABan(t *testing.T) {
 	t.Parallel()
 	c := startThree(t, withBucketM("limit: 0, window: 1h, flags: {PRO: 10}, key: [account]", "m"))
-	c.expectVerdict("why --account k", "0 Account k is not limited now\nm needs PRO"+onlyBrought, requestOrg, false)
+	c.expectVerdict("why --account k", "0 Account k"+unknown+"\nm needs PRO", requestOrg, false)
 	c.expectVerdict("why --account k", "1 Account k is limited now: refused by bucket m, which needs PRO", requestOrg, false)
 	c.run("override set --account b --limit m=0")
 	same(t, "a ban", c.firstLine("why --account b"), "1 Account b is limited now: refused by bucket m, whose limit is 0")
@@ -43,13 +43,14 @@ func TestWhyFindsALockout(t *testing.T) {
 	t.Parallel()
 	c := startThree(t, "version: 1\nallowances: {log_in: {tries: {kind: lockout, key: account, limit: 2, window: 15m}}}")
 	const free = "0 Account k is not limited now, and was not refused in the last ten minutes\n"
-	for range 2 {
-		same(t, "before", c.run("why --account k"), free)
+	const uncounted = "0 Account k" + unknown + "\n"
+	for _, want := range []string{uncounted, free} {
+		same(t, "before", c.run("why --account k"), want)
 		c.Allowance("log_in", `{"action":"fail","subject":{"account":"k"}}`)
 	}
 	same(t, "locked", c.firstLine("why --account k"), "1 Account k is limited now: refused by rule log_in/tries, locked out until 2026-01-01 00:15:00 UTC")
 	c.Clock.Advance(15 * time.Minute)
-	same(t, "after", c.run("why --account k"), free)
+	same(t, "after", c.run("why --account k"), uncounted)
 }
 
 func TestWhySaysThatNoRouteListsABucket(t *testing.T) {
@@ -67,8 +68,8 @@ func TestWhyTakesAnAccountWithParams(t *testing.T) {
 	c := startThree(t, withBucketM("limit: 1, window: 1h, key: [params.org, caller]", "m"))
 	c.DecideMany(2, requestOrg)
 	same(t, "both", c.firstLine(whyOrg+" --account k"), "1 Account k with org=a is limited now: refused by bucket m (credential=session), free again in 1h")
-	same(t, "another account", c.firstLine(whyOrg+" --account j"), "0 Account j with org=a is not limited now")
-	same(t, "another value", c.firstLine("why --param org=b --account k"), "0 Account k with org=b is not limited now")
+	same(t, "another account", c.firstLine(whyOrg+" --account j"), "0 Account j with org=a"+unknown)
+	same(t, "another value", c.firstLine("why --param org=b --account k"), "0 Account k with org=b"+unknown)
 }
 
 func TestWhyKnowsTheEndOfAnOverride(t *testing.T) {

@@ -25,6 +25,7 @@ const (
 	login         = `{"route":"POST /login","caller":{"ip":"203.0.113.7"}}`
 	wrongPassword = `{"buckets":["bad_logins"],"action":"charge","caller":{"ip":"203.0.113.7"}}`
 	onlyBrought   = "\nThis holds unless your API sends a plan or a limit with the request"
+	unknown       = " has no count, override or recent refusal that weir can find"
 	whyAddress    = "why --ip 203.0.113.7"
 )
 
@@ -107,7 +108,7 @@ func TestWhyBlamesNoAddressForItsNeighbour(t *testing.T) {
 	const request = `{"buckets":["b"],"caller":{"ip":"2001:db8::1"}}`
 	c.DecideMany(2, request)
 	c.expectVerdict("why --ip 2001:db8::1", "1 Address 2001:db8::1 (without an account) is limited now: refused by bucket b, free again in 1h", request, false)
-	c.expectVerdict("why --ip 2001:db8::2", "0 Address 2001:db8::2 (without an account) is not limited now, and was not refused in the last ten minutes",
+	c.expectVerdict("why --ip 2001:db8::2", "0 Address 2001:db8::2 (without an account)"+unknown,
 		strings.Replace(request, "::1", "::2", 1), true)
 }
 
@@ -151,7 +152,7 @@ allowances:
 `)
 	const request = `{"buckets":["user","everyone"],"caller":{"account":"ann"}}`
 	const unexamined = "\nNot examined, apart from recent refusals: bearer tokens of applications, mails, org and log_in/address"
-	c.expectVerdict("why --account ann", "0 Account ann is not limited now"+onlyBrought+unexamined, request, true)
+	c.expectVerdict("why --account ann", "0 Account ann"+unknown+unexamined, request, true)
 	c.expectVerdict("why --account bob", "1 Account bob may be limited now: unless its requests bring a higher limit, they are refused "+
 		"by bucket everyone, free again in 1h"+unexamined, request, false)
 }
@@ -162,10 +163,9 @@ func TestWhyExplainsRefusals(t *testing.T) {
 	why := admin("why", "--account", "1001")
 	const unexamined = "Not examined, apart from recent refusals: bearer tokens of applications, oauth_dev:clients:update::client_id, oauth_dev:clients:rotate_secret::client_id, " +
 		"oauth_dev:clients:delete::client_id, oauth_dev:teams:delete::team_id and "
-	expect(t, exitOK, "Account 1001 is not limited now, and was not refused in the last ten minutes\n"+unexamined+"134 more\n", "", why...)
+	expect(t, exitOK, "Account 1001"+unknown+"\n"+unexamined+"134 more\n", "", why...)
 	c.DecideMany(62, guildEmojis)
 	expect(t, exitFailed, `Account 1001 is limited now: refused by bucket guild:emojis:list::guild_id, free again in 1s
-`+unexamined+`133 more
 
 BUCKET                   USED  LIMIT  ALL BACK BY              LIMIT FROM
 global (credential=bot)    6%     50  2026-01-01 00:00:01 UTC  policy (assumed)
@@ -189,7 +189,6 @@ LAST      TIMES  CREDENTIAL  ADDRESS      BUCKET                       ROUTE
 	c.Decide(guildEmojis)
 	expect(t, exitFailed, `Account 1001 (bot) is blocked by anna (unverified) until 01:01:00 UTC, reason "ticket 4711"
 A block does not cover limits inside handlers
-`+unexamined+`134 more
 
 BLOCKED  UNTIL         BY                 REASON
 bot      01:01:00 UTC  anna (unverified)  ticket 4711

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"weir/cluster/txn"
+	"weir/internal/apikey"
 	"weir/internal/fair"
 	"weir/leaky"
 	"weir/limiter/engine"
@@ -29,6 +30,11 @@ func (l *Limiter) plan(p *engine.InForce, planned []*Item, items []Item) []*Item
 
 func (l *Limiter) planItem(p *engine.InForce, item *Item) error {
 	plan := &item.plan
+	if l.engine.HashesKeys() { // a reported bucket would store the secret that an operator has typed
+		if err := l.customers.CheckAPIKey(item.Request.Params[apikey.Param]); err != nil {
+			return err
+		}
+	}
 	if err := p.Plan(plan, l.engine.Keys, item.Request, l.engine.Arrival(item.Method, item.Target)); err != nil {
 		if !item.isPreflight() && !isUnlistedMount(p.Policy, item.Request.Route) {
 			l.rejections.add(plan.Lack, item.Request.Action)

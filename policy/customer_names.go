@@ -4,7 +4,10 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"net/netip"
+	"regexp"
+	"slices"
 	"strings"
+	"unicode/utf8"
 )
 
 // cutMark is in each value that [shortened] has cut.
@@ -19,6 +22,15 @@ func shortened(value string) string {
 	hash := sha256.Sum256([]byte(value))
 	end := fmt.Sprintf("%s%x", cutMark, hash[:8])
 	return strings.ToValidUTF8(value[:maxValue-len(end)], "") + end
+}
+
+var shortenedEnd = regexp.MustCompile(cutMark + `[0-9a-f]{16}$`)
+
+// IsShortened reports whether a param's value looks like the name of a longer one, which a path can bring.
+func (p *Policy) IsShortened(param, value string) bool {
+	isFull := maxValue-utf8.UTFMax < len(value) && len(value) <= maxValue
+	isInPath := func(r *Route) bool { return r.HasParam(param) }
+	return isFull && shortenedEnd.MatchString(value) && slices.ContainsFunc(p.Routes, isInPath)
 }
 
 // NameChecker returns a function that reports whether requests can reach a counter that has a name. They cannot if a node

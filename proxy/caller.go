@@ -2,8 +2,6 @@ package proxy
 
 import (
 	"cmp"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"net/http"
@@ -14,6 +12,7 @@ import (
 	"golang.org/x/net/http/httpguts"
 
 	weir "weir/clients/go"
+	"weir/internal/apikey"
 	"weir/internal/clientip"
 	"weir/policy/fastjson"
 )
@@ -84,10 +83,7 @@ func (h Headers) areAmbiguousIn(sent http.Header) bool {
 			}
 		}
 	}
-	// To some applications, "Bearer KEY junk" is KEY. Others split at white space outside ASCII, and Rails at , and ;.
-	key := sent.Get(h["key"])
-	isNotASCII := func(r rune) bool { return r > unicode.MaxASCII }
-	return len(strings.Fields(key)) > 2 || strings.ContainsAny(key, ",;") || strings.ContainsFunc(key, isNotASCII)
+	return false
 }
 
 // isSameVariable reports whether CGI, PHP and WSGI take two headers for one, as they do X-Key and X_Key.
@@ -122,7 +118,7 @@ func (p *Proxy) describe(r *http.Request, to *weir.Request) (limited bool) {
 		case "account":
 			to.Caller.Account = value
 		case "key": // nobody has verified it, so it is no account: each invented one would get a fresh limit
-			to.Params["key"] = keyOf(value, to.Caller.IP)
+			to.Params[apikey.Param] = v.keyParam(to.Caller.IP)
 		default:
 			to.Params[strings.TrimPrefix(field, "params.")] = value
 		}
@@ -187,20 +183,6 @@ func (p *Proxy) forwardedAddress(r *http.Request) string {
 			"header", name, "peer", r.RemoteAddr)
 	}
 	return address[:min(len(address), maxAddress)]
-}
-
-// keyOf returns the hash of the header's last word, which leaves out a scheme such as Bearer in any spelling.
-// A request without a key, such as a preflight, gets one for its address, so that the application can answer it.
-func keyOf(header, address string) string {
-	key := header[strings.LastIndexAny(header, " \t")+1:]
-	key = strings.Trim(strings.TrimPrefix(key, "token="), `"`) // as Rails does
-	if key == "" {
-		ip, _ := clientip.Parse(address)
-		network, _ := ip.Prefix(min(ip.BitLen(), 64))
-		key = "without a key, " + network.String() // no key has a space
-	}
-	hash := sha256.Sum256([]byte(key))
-	return hex.EncodeToString(hash[:16])
 }
 
 func splitList(text string) []string { return strings.Fields(strings.ReplaceAll(text, ",", " ")) }

@@ -8,7 +8,7 @@
 //	listener.go   bounds the connections, room.go makes room for new ones, and conn.go closes them gently
 //	heads.go      bounds the memory of long heads
 //	proxy.go      refuses what weir cannot count, and asks Limit
-//	caller.go     tells weir the path and the caller
+//	caller.go     tells weir the path and the caller, and key.go its API key
 //	undecided.go  answers if weir rejects the request
 //	forward.go    sends an allowed request to the application, through transport.go, and attempt.go or h2c.go
 //	lanes.go      keeps visitors apart on their way to an application of h2c, and settings.go keeps its frames small
@@ -26,7 +26,8 @@
 //   - A path gets 400 if it is malformed, as /100%, or has control characters or bytes that are not UTF-8. It gets 414
 //     above 8 KB. Headers above 64 KB get 431, and CONNECT gets 400.
 //   - A request gets 400 if it repeats a header of --header, or spells X-Org as X_Org, or if its key has more than two
-//     words, a "," or ";", or is not ASCII. The application could read another value than weir.
+//     words, a "," or ";", or is not ASCII. With --basic PATTERN, so does one whose Basic credentials are not base64,
+//     or have two different keys. The application could read another value than weir.
 //   - Header names are capitalised, a request loses its trailers, Pragma: no-cache adds a Cache-Control, and a path
 //     that begins with // may be escaped anew.
 //   - With slots, or with a status below 500 in refund_on, the application does not learn that the visitor has left
@@ -68,11 +69,13 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 	"unicode/utf8"
 
 	weir "weir/clients/go"
+	"weir/internal/apikey"
 )
 
 // maxTarget limits a method and path, as Limit does unless it is given the path.
@@ -85,6 +88,7 @@ type Config struct {
 	To          *url.URL     // from [ParseUpstream]
 	TrustedHops int          // proxies in front that append to the header of addresses
 	Headers     Headers
+	Basic       Basic
 	Metrics     *Metrics
 	Log         *slog.Logger
 
@@ -118,7 +122,8 @@ type Proxy struct {
 
 	openEnded atomic.Int64 // responses without a length that are being copied
 
-	isStopping atomic.Bool
+	isStopping    atomic.Bool
+	saysBasicOnce sync.Once
 }
 
 // A visit is the state of one request. It is also the request's outermost ResponseWriter.
@@ -128,6 +133,7 @@ type visit struct {
 	request *http.Request
 	target  url.URL // as the application gets it
 	path    string  // of target, in the same bytes
+	keyHash string  // empty without a key
 	outcome outcome // empty until the status is known
 
 	isFinite bool // whether it counts in Proxy.finite
@@ -164,6 +170,10 @@ func (p *Proxy) serveHTTP(w http.ResponseWriter, r *http.Request) {
 		defer r.Body.Close() // pools and timers keep the request for a while, and with it the unread part of its body
 	}
 	v.path, _, _ = strings.Cut(v.target.RequestURI(), "?")
+	key, isClear := p.keyIn(r.Header)
+	if key != "" {
+		v.keyHash = apikey.Hash(key)
+	}
 	switch {
 	case len(r.Method)+len(v.path) > maxTarget:
 		v.answer(v, invalid, http.StatusRequestURITooLong)
@@ -171,7 +181,7 @@ func (p *Proxy) serveHTTP(w http.ResponseWriter, r *http.Request) {
 		v.answer(v, invalid, http.StatusBadRequest)
 	case !utf8.ValidString(v.path): // JSON would change it
 		v.answer(v, invalid, http.StatusBadRequest)
-	case p.config.Headers.areAmbiguousIn(r.Header):
+	case !isClear, p.config.Headers.areAmbiguousIn(r.Header):
 		v.answer(v, invalid, http.StatusBadRequest)
 	default:
 		asked := r.WithContext(context.WithValue(r.Context(), visitKey{}, v))

@@ -130,6 +130,9 @@ func (v *visit) WriteHeader(status int) {
 		return
 	}
 	v.conclude(refused) // only Limit answers without an outcome
+	if v.outcome == refused && v.keyHash != "" {
+		v.Header().Set(keyHeader, v.keyHash)
+	}
 	if v.refusesGRPC() {
 		v.setGRPCStatus(status)
 		status = http.StatusOK

@@ -44,6 +44,8 @@ type Explanation struct {
 	Omitted    int             `json:"omitted,omitzero"` // limits that follow those in the list
 	Overrides  []override.JSON `json:"overrides,omitzero"`
 	Incomplete []string        `json:"incomplete,omitzero"` // why counts may be too low
+
+	HasRuleCounts bool `json:"has_rule_counts,omitzero"` // of operations, which Limits has only if they refuse
 }
 
 func (e *Explanation) IsComplete() bool {

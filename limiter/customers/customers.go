@@ -45,6 +45,9 @@ func New(e *engine.Engine) *Service {
 	return sv
 }
 
+// SetProxy says that the node is inside a proxy, unless that is nil.
+func (sv *Service) SetProxy(p *engine.Proxy) { sv.engine.Proxy.Store(p) }
+
 // Bounds returns how full the sets are that all nodes share.
 func (sv *Service) Bounds() []bounds.Use {
 	set := sv.engine.Cluster.Records()

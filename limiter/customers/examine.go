@@ -39,6 +39,8 @@ type Findings struct {
 	Unexamined []string
 	// Unconfirmed has the living members whose names and overrides have not arrived in time.
 	Unconfirmed []string
+	// HasRuleCounts means that the customer has a count in the rule of an operation. Limits has it only if it refuses.
+	HasRuleCounts bool
 }
 
 // examiner reads the counters of one question.
@@ -47,6 +49,8 @@ type examiner struct {
 	*engine.Reader
 	engine *engine.Engine
 	routes map[*policy.Bucket][]RouteCost // the cheapest first
+
+	hasRuleCounts bool
 }
 
 // Standings returns the limits that [Service.Examine] finds in buckets. Each subject must be in the key of a bucket.
@@ -81,7 +85,7 @@ func (sv *Service) Examine(ctx context.Context, q Question) (Findings, error) {
 		return r.asks(c.Bucket.Name) && !r.Policy.Exempts(c.Bucket, r.IP)
 	})
 
-	found := Findings{Unconfirmed: r.Lacks.Unconfirmed}
+	found := Findings{Unconfirmed: r.Lacks.Unconfirmed, HasRuleCounts: r.hasRuleCounts}
 	found.Limits, found.Omitted = r.fullest(r.Read(counts))
 	found.Limits = append(ofOperations, found.Limits...)
 	if excess := len(found.Limits) - maxStandings; excess > 0 {

@@ -35,6 +35,7 @@ func (r *examiner) examineOperations(ctx context.Context) (limits []Standing, un
 	}
 	r.engine.Run(ctx, r.Policy, txn.Options{}, peeks...)
 	for i, peek := range peeks {
+		r.hasRuleCounts = r.hasRuleCounts || slices.ContainsFunc(peek.Outcomes, func(o txn.Outcome) bool { return o.ResetAfter > 0 })
 		at := max(0, slices.IndexFunc(peek.Outcomes, func(o txn.Outcome) bool { return o.Exhausted() }))
 		if s := r.standingIn(rules[i], req, &peek.Outcomes[at]); s.RetryAfter > 0 || s.Unread {
 			limits = append(limits, s)

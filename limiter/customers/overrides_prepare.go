@@ -18,6 +18,7 @@ func (sv *Service) prepareOverrides(author history.Origin, list []Override) ([]r
 		index:      &sv.engine.Overrides,
 		now:        sv.engine.Now(),
 		inertParts: InertParts(sv.engine.Policy()),
+		checkName:  sv.checkName,
 		subjects:   make(map[Subject]subjectState, len(list)),
 		keys:       make(map[string]bool, len(list)),
 	}
@@ -43,6 +44,7 @@ type preparation struct {
 	index      *override.Index
 	now        time.Time
 	inertParts func(*Override) []*policy.FieldError
+	checkName  func(Subject) *policy.FieldError
 
 	rest []Override // of the list, after the one that is being added
 
@@ -144,6 +146,9 @@ func (p *preparation) add(o Override) (r records.Record, _ *policy.FieldError) {
 		o.At = stored[at].At // overrides are ordered by it
 		p.set.Changed++
 	default:
+		if err := p.checkName(o.Subject); err != nil {
+			return r, err
+		}
 		if inertParts := p.inertParts(&o); len(inertParts) > 0 {
 			return r, inertParts[0]
 		}

@@ -117,7 +117,7 @@ func (r *examiner) standing(c *engine.Count) Standing {
 		r.shortenWait(c, &s)
 	}
 	isReported := b.Report && hasReadableKey(c)
-	s.Assumed = !isReported && s.Source.From != "override"
+	s.Assumed = !isReported && s.Source.From != "override" && r.engine.MayBringLimit(b)
 	if !kind.Calendar && !kind.Tickets {
 		s.window = c.Check.Rule.Window()
 	}

@@ -54,6 +54,9 @@ func (e *Engine) change(loaded bool, next func(*policy.Policy) *policy.Policy) (
 		return false
 	}
 	after := newInForce(p, before)
+	if !loaded {
+		after.trials = before.trials
+	}
 	e.noteUnlisted(before.Policy, p, now)
 	e.inForce.Store(after)
 	edited := false

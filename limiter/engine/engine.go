@@ -63,6 +63,8 @@ type Engine struct {
 	store     txn.Store // only for Lacks; each executor has its own
 	inForce   atomic.Pointer[InForce]
 
+	Proxy atomic.Pointer[Proxy] // nil unless the node is inside one
+
 	changing sync.Mutex   // guards stores to inForce, and the fields below
 	edits    []PolicyEdit // the oldest first
 	compared time.Time    // when the calendars were last learned or compared; zero before
@@ -84,6 +86,7 @@ func New(p *policy.Policy, config Config) *Engine {
 	proposeQuery.Handle(e.Cluster, e.answerProposals)
 	admitQuery.Handle(e.Cluster, e.answerAdmit)
 	droppedQuery.Handle(e.Cluster, e.answerDropped)
+	trialsQuery.Handle(e.Cluster, e.answerTrials)
 	settleQuery.Handle(e.Cluster, e.answerSettle)
 	return e
 }

@@ -18,6 +18,7 @@ type InForce struct {
 	proxied     []atomic.Bool        // by bucket, see IsFirstProxied
 	book        string               // the calendars, encoded
 	spellings   spellings
+	trials      trials
 }
 
 type limitOutcomes struct {
@@ -60,6 +61,7 @@ func newInForce(p *policy.Policy, previous *InForce) *InForce {
 		skipWarned:  make([]atomic.Int64, len(p.Buckets)+1),
 		book:        p.Calendars().Encode(),
 		spellings:   newSpellings(p),
+		trials:      newTrials(p),
 	}
 	add := func(name string, isShadow bool) *Outcomes {
 		o := cmp.Or(known[name], new(Outcomes))

@@ -16,6 +16,7 @@ import (
 	"weir/internal/memory"
 	"weir/internal/socket"
 	"weir/internal/tokens"
+	"weir/limiter/engine"
 	"weir/node"
 	"weir/policy"
 )
@@ -37,6 +38,8 @@ type Config struct {
 
 	Metrics []prometheus.Collector // of the process's other parts, for /metrics
 
+	Proxy *engine.Proxy // that has the node inside; may be nil
+
 	CheckPolicy func(*policy.Policy) error // refuses a policy at the start or at a reload; may be nil
 
 	// LacksStorage says that the operator has given neither --snapshot nor --in-memory. The node then refuses long quotas,
@@ -56,6 +59,7 @@ func Open(ctx context.Context, c Config) (*node.Node, error) {
 		if c.ShowAccounts {
 			n.Limiter().CustomerService().ShowsAccounts.Store(true)
 		}
+		n.Limiter().CustomerService().SetProxy(c.Proxy)
 		if c.LacksStorage {
 			n.Cluster().DeclareNoStorage()
 		}

@@ -54,7 +54,9 @@ func (s *schedule) previewOverride() {
 	for _, b := range s.policy.Buckets {
 		var seen change
 		for i, p := range probes {
-			if p.bucket == b.Name {
+			isHidden := isOfApplication(p.request.Caller) && s.hasHiddenCounts(&b, o.Subject)
+			isSlowed := isHidden && onlySlows(&b, before[i], after[i])
+			if p.bucket == b.Name && !isSlowed {
 				seen.add(before[i], after[i])
 			}
 		}
@@ -62,6 +64,12 @@ func (s *schedule) previewOverride() {
 			s.compareEffect(effect, &b, o.Subject, seen)
 		}
 	}
+}
+
+// onlySlows reports whether a lower limit of a window begins to refuse a probe, but for a minute at most.
+func onlySlows(b *model.Bucket, before, after model.Result) bool {
+	beginsToRefuse := refuses(after) && !refuses(before)
+	return beginsToRefuse && b.Kind == model.Window && after.Limit > 0 && after.RetryAfter <= time.Minute
 }
 
 // settleShares peeks at a customer's counts before a preview, which may do so too, and then moves shares to edited windows.

@@ -19,10 +19,11 @@ import (
 type Block struct {
 	Caller
 	Credential
-	Param  Param  `help:"Value of the key part params.NAME, instead of a caller." env:"-" placeholder:"NAME=VALUE" group:"Caller:"`
-	For    string `help:"How long, from 1ms to 30d, such as 1h." env:"-" placeholder:"DURATION" group:"Block:"`
-	Reason string `help:"Reason, such as a ticket; weir why and the log show it." env:"-" placeholder:"TEXT" group:"Block:"`
-	By     string `help:"Who blocks, unless the token has a name; your login name if not given." env:"-" placeholder:"NAME" group:"Block:"`
+	Param    Param  `help:"Value of the key part params.NAME, instead of a caller." env:"-" placeholder:"NAME=VALUE" group:"Caller:"`
+	KeyStdin bool   `help:"Read an API key of weir proxy from standard input, as --param key=ITS_HASH." env:"-" group:"Caller:"`
+	For      string `help:"How long, from 1ms to 30d, such as 1h." env:"-" placeholder:"DURATION" group:"Block:"`
+	Reason   string `help:"Reason, such as a ticket; weir why and the log show it." env:"-" placeholder:"TEXT" group:"Block:"`
+	By       string `help:"Who blocks, unless the token has a name; your login name if not given." env:"-" placeholder:"NAME" group:"Block:"`
 	AdminPort
 }
 
@@ -49,6 +50,9 @@ Accounts with the policy's bypass_flag pass any block. No block covers limits in
 func (b *Block) Run(stdout io.Writer) error {
 	if b.For == "" {
 		return errors.New("--for: say for how long, such as 1h")
+	}
+	if err := b.Param.takeKey(b.KeyStdin); err != nil {
+		return err
 	}
 	if b.Param.name != "" {
 		return b.blockParam(stdout)
@@ -106,8 +110,9 @@ func whyCommand(c *Caller, param Param) commandText {
 type Unblock struct {
 	Caller
 	Credential
-	Param  Param  `help:"Value of the key part params.NAME, instead of a caller." env:"-" placeholder:"NAME=VALUE" group:"Caller:"`
-	Reason string `help:"Reason, for the history." env:"-" placeholder:"TEXT"`
+	Param    Param  `help:"Value of the key part params.NAME, instead of a caller." env:"-" placeholder:"NAME=VALUE" group:"Caller:"`
+	KeyStdin bool   `help:"Read an API key of weir proxy from standard input, as --param key=ITS_HASH." env:"-" group:"Caller:"`
+	Reason   string `help:"Reason, for the history." env:"-" placeholder:"TEXT"`
 	Author
 	AdminPort
 }
@@ -124,6 +129,9 @@ Example:
 
 // Run lifts the block.
 func (u *Unblock) Run(stdout io.Writer) error {
+	if err := u.Param.takeKey(u.KeyStdin); err != nil {
+		return err
+	}
 	if u.Param.name != "" {
 		return u.unblockParam(stdout)
 	}

@@ -54,13 +54,18 @@ func (p Param) text() string {
 type Customer struct {
 	Account string `help:"Account, with all its credentials." env:"-" placeholder:"ID" group:"Customer:"`
 	Param   Param  `help:"Value of the key part params.NAME." env:"-" placeholder:"NAME=VALUE" group:"Customer:"`
+
+	KeyStdin bool `help:"Read an API key of weir proxy from standard input, as --param key=ITS_HASH." env:"-" group:"Customer:"`
 }
 
 // subject returns the subject. If it is optional and no flag is given, it is zero.
 func (c *Customer) subject(optional bool) (override.Subject, error) {
+	if err := c.Param.takeKey(c.KeyStdin); err != nil {
+		return override.Subject{}, err
+	}
 	switch hasAccount, hasParam := c.Account != "", c.Param.name != ""; {
 	case hasAccount && hasParam, !hasAccount && !hasParam && !optional:
-		return override.Subject{}, errors.New("name the customer with one of --account ID and --param NAME=VALUE")
+		return override.Subject{}, errors.New("name the customer with one of --account ID, --param NAME=VALUE and --key-stdin")
 	case hasParam:
 		return c.Param.subject(), nil
 	}

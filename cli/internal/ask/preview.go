@@ -30,7 +30,7 @@ weir can list the customers of reported buckets, and those with an override. It 
 
 For a reported bucket, it knows the plan or limit of each customer's last request. Other rows say assumed, because the API may send other plans or limits. It ignores the costs that requests bring, and the files of --envoy-config. It warns if a new zone or starts moves the end of the running period, which does not change the exit status.
 
-A lower limit for a window keeps the percentage used, so it seldom locks anybody out at once, but callers reach it sooner.
+A lower limit for a window keeps the percentage used, so it seldom locks anybody out at once, but callers reach it sooner. If it returns a unit within a minute, the preview of an override ignores the bearer tokens that it cannot list.
 
 It sees the penalties of block_for. In a bucket with a burst, a higher limit can still refuse a request that brings a limit of its own or several plans, because its burst may fall.`
 }

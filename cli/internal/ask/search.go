@@ -10,6 +10,7 @@ import (
 // search holds the flags that select refusals by their bucket, whoever the caller is.
 type search struct {
 	Param      map[string]string `help:"Value of the key part params.NAME; repeatable." env:"-" mapsep:"none" placeholder:"NAME=VALUE" group:"Instead of a caller:"`
+	KeyStdin   bool              `help:"Read an API key of weir proxy from standard input, as --param key=ITS_HASH." env:"-" group:"Instead of a caller:"`
 	Descriptor map[string]string `help:"Entry of an Envoy descriptor; repeatable." env:"-" mapsep:"none" placeholder:"KEY=VALUE" group:"Instead of a caller:"`
 	Key        string            `help:"Key of /v1/check." env:"-" placeholder:"KEY" group:"Instead of a caller:"`
 	Bucket     string            `help:"Bucket, as weir top names it." env:"-" placeholder:"NAME" group:"Instead of a caller:"`

@@ -42,6 +42,8 @@ func (r *reasons) describeFree(caller string) string {
 	switch {
 	case r.lacksCaller() && len(r.Refusals) == 0 && r.bucket != "":
 		return caller + " was not examined\n"
+	case r.findsNothing():
+		return caller + " has no count, override or recent refusal that weir can find\n"
 	case r.lacksCaller() && len(r.Refusals) == 0:
 		return "No limit of " + caller + " refuses now, or has refused in the last ten minutes\n"
 	case len(r.Refusals) > 0:
@@ -56,6 +58,14 @@ func (r *reasons) describeFree(caller string) string {
 		return caller + " was not refused in the last ten minutes; a peek shows what it has left\n"
 	}
 	return caller + " is not limited now, and was not refused in the last ten minutes\n"
+}
+
+// findsNothing reports whether weir has looked for a customer in vain, as it does if the name is wrong.
+func (r *reasons) findsNothing() bool {
+	traces := len(r.Refusals) + len(r.Shadow) + len(r.Overrides) + len(r.Blocks)
+	isWhole := r.hasCounts && r.bucket == "" && len(r.Missing) == 0
+	isCounted := r.HasRuleCounts || slices.ContainsFunc(r.standings(), customers.MayBeInUse)
+	return isWhole && traces == 0 && !isCounted
 }
 
 // lacksCaller reports whether the operator has given only params, and some buckets count by something else. Their
@@ -180,8 +190,11 @@ func resetCommand(bucket string, key map[string]string, ip string) commandText {
 	return c.with("application", key[names.Application]).with("ip", ip)
 }
 
-// describeUnexamined says what the verdict assumes, and which buckets it does not cover.
+// describeUnexamined says what the verdict assumes, and which buckets it does not cover, if that could change it.
 func (r *reasons) describeUnexamined() string {
+	if r.Verdict.State == customers.Limited || r.Verdict.State == customers.Blocked {
+		return ""
+	}
 	const most = 5
 	buckets := slices.DeleteFunc(slices.Clone(r.NotExamined), func(name string) bool {
 		return slices.ContainsFunc(r.Verdict.Refusals, func(f customers.Refusal) bool { return f.Bucket == name })
@@ -191,7 +204,7 @@ func (r *reasons) describeUnexamined() string {
 	}
 	text := ""
 	mayRefuse := func(s limiter.Standing) bool { return s.Assumed && s.Enforced }
-	if r.Verdict.State == customers.NotLimited && slices.ContainsFunc(r.standings(), mayRefuse) {
+	if r.Verdict.State == customers.NotLimited && !r.findsNothing() && slices.ContainsFunc(r.standings(), mayRefuse) {
 		text = "This holds unless your API sends a plan or a limit with the request\n"
 	}
 	switch {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weir/httpfront/adminapi"
+	"weir/internal/clientip"
 	"weir/internal/records/history"
 	"weir/limiter"
 	"weir/limiter/customers"
@@ -57,6 +58,9 @@ A plan that lacks a bucket counts as limited only after a refusal. If all routes
 // limits now.
 func (w *Why) Run(stdout io.Writer) (free bool, err error) {
 	search := cmp.Or(w.Search, new(search))
+	if err := search.takeKey(); err != nil {
+		return false, err
+	}
 	if !w.accepts(search) {
 		return false, errors.New("name the caller with one of --account ID, --ip ADDRESS and --caller HASH, or else give --descriptor, --key or --bucket; --param also works with a caller, or alone")
 	}
@@ -94,6 +98,7 @@ func (p *AdminPort) why(c *Caller, s *search) (found *reasons, line string, err 
 	found = &reasons{given: make(map[string]string), ip: c.IP, isSearch: s.name() != "", port: p}
 	found.hasOnlyParams = *c == Caller{} && len(s.Param) > 0
 	found.bucket = s.Bucket
+	found.hasCounts = wantsLimits && !clientip.IsNetwork(c.IP)
 	line, err = p.ask("/v1/why", request, found)
 	for name, value := range s.Param {
 		found.given[policy.PartOf(name)] = value
@@ -114,6 +119,7 @@ type reasons struct {
 	port     *AdminPort        // that was asked
 
 	hasOnlyParams bool   // the operator has given params, but no caller
+	hasCounts     bool   // the answer has the customer's counts, as far as weir can find them
 	bucket        string // the only one that the operator has asked about, if any
 }
 

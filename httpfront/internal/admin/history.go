@@ -18,7 +18,7 @@ func (a *Admin) listHistory(r *server.Request) server.Answer {
 	if p := r.CheckQuery("account", "param"); p != nil {
 		return p.Answer()
 	}
-	subject, p := querySubject(r)
+	subject, p := a.querySubject(r)
 	switch {
 	case p != nil:
 		return p.Answer()

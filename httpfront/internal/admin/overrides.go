@@ -141,7 +141,7 @@ func (l *overrideList) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
 
 // querySubject reads the query parameter account, or param as in param=org=acme. Without either, the
 // subject is zero.
-func querySubject(r *server.Request) (limiter.Subject, *server.Problem) {
+func (a *Admin) querySubject(r *server.Request) (limiter.Subject, *server.Problem) {
 	account, param := r.Query("account"), r.Query("param")
 	name, value, _ := strings.Cut(param, "=")
 	switch {
@@ -152,7 +152,11 @@ func querySubject(r *server.Request) (limiter.Subject, *server.Problem) {
 	case name == "" || value == "":
 		return limiter.Subject{}, badRequest("param", "write a name and a value, as in org=acme")
 	}
-	return limiter.Subject{Param: name, Value: value}, nil
+	subject := limiter.Subject{Param: name, Value: value}
+	if err := a.Customers.CheckName(subject); err != nil {
+		return limiter.Subject{}, server.BadRequest(err)
+	}
+	return subject, nil
 }
 
 // listOverrides serves GET /v1/overrides. A page ends between two subjects. It shows what this node applies, and asks
@@ -161,7 +165,7 @@ func (a *Admin) listOverrides(r *server.Request) server.Answer {
 	if p := r.CheckQuery("account", "param", "limit", "after"); p != nil {
 		return p.Answer()
 	}
-	subject, p := querySubject(r)
+	subject, p := a.querySubject(r)
 	if p != nil {
 		return p.Answer()
 	}
@@ -229,7 +233,7 @@ func (a *Admin) removeOverride(r *server.Request) server.Answer {
 	if p := r.CheckQuery("account", "param", "name", "effect", "by", "reason"); p != nil {
 		return p.Answer()
 	}
-	subject, p := querySubject(r)
+	subject, p := a.querySubject(r)
 	switch {
 	case p != nil:
 		return p.Answer()

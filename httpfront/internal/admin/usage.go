@@ -35,7 +35,7 @@ func (a *Admin) listUsage(r *server.Request) server.Answer {
 	if p := r.CheckQuery("bucket", "account", "param", "above", "previous", "limit", "after"); p != nil {
 		return p.Answer()
 	}
-	q, p := queryUsage(r)
+	q, p := a.queryUsage(r)
 	if p != nil {
 		return p.Answer()
 	}
@@ -131,8 +131,8 @@ func describeQuery(q limiter.UsageQuery) string {
 	return fmt.Sprint(q)
 }
 
-func queryUsage(r *server.Request) (q limiter.UsageQuery, _ *server.Problem) {
-	subject, p := querySubject(r)
+func (a *Admin) queryUsage(r *server.Request) (q limiter.UsageQuery, _ *server.Problem) {
+	subject, p := a.querySubject(r)
 	if p != nil {
 		return q, p
 	}

@@ -81,6 +81,7 @@ func (a *Admin) examine(ctx context.Context, e *adminapi.Explanation, q limiter.
 	isOff := p.Switches.DisableRateLimits || p.TestMode
 	e.Verdict = customers.Judge(isBlocked && !isOff, found.Limits, e.Refusals)
 	e.NotExamined = found.Unexamined
+	e.HasRuleCounts = found.HasRuleCounts
 	e.Missing = append(e.Missing, found.Unconfirmed...)
 	slices.Sort(e.Missing)
 	e.Missing = slices.Compact(e.Missing)
@@ -157,7 +158,7 @@ func (a *Admin) why(r *server.Request) server.Answer {
 	if who.Account != "" {
 		q.Subjects = append(q.Subjects, limiter.Subject{Value: who.Account})
 	}
-	a.examine(r.Context, e, q, req.Limits)
+	a.examine(r.Context, e, a.Customers.WithKeyOfAddress(r.Context, q), req.Limits)
 	return explain(r.Context, e)
 }
 
@@ -170,7 +171,11 @@ func (a *Admin) subjectsIn(params map[string]string) (subjects []limiter.Subject
 		if err := a.Customers.CheckParam(name); err != nil {
 			return nil, err
 		}
-		subjects = append(subjects, limiter.Subject{Param: name, Value: params[name]})
+		subject := limiter.Subject{Param: name, Value: params[name]}
+		if err := a.Customers.CheckName(subject); err != nil {
+			return nil, err
+		}
+		subjects = append(subjects, subject)
 	}
 	return subjects, nil
 }

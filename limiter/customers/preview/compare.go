@@ -22,6 +22,7 @@ type comparison struct {
 	single bool
 
 	effect           Effect
+	endings          endings
 	buckets          map[string]*totals
 	lockedOut, freed headcount
 	examples         [ranks][]example
@@ -235,7 +236,7 @@ func (c *comparison) finish() *Effect {
 }
 
 func (c *comparison) describe(e *example) Change {
-	isKnown := e.Bucket.Report || e.after.Overridden
+	isKnown := e.Bucket.Report || e.after.Overridden || !c.engine.MayBringLimit(e.Bucket)
 	change := Change{
 		Bucket: e.Bucket.Name, Key: maps.Collect(e.Key.All()), Before: e.was, After: e.is, Assumed: !isKnown,
 		Unknown: e.isUnknown(),

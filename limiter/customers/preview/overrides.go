@@ -145,6 +145,7 @@ func (c *comparison) noteApplications() {
 			switch {
 			case !after.isStricter(&before):
 			case after.bans(): // it refuses at any count
+			case before.canRefuse() && after.admitsSoon():
 			case c.single:
 				c.unknown = true
 			default:

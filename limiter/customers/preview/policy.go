@@ -23,6 +23,7 @@ func (v *Previewer) OfPolicy(ctx context.Context, p *policy.Policy) *Effect {
 		c.effect.Inert = &inert
 	}
 	edited := c.comparePlans()
+	c.endings.ask = func() map[engine.Trial]engine.Seen { return v.engine.Trials(ctx) }
 	c.listEdits()
 	c.compareCalendars()
 	if len(edited) > 0 {

@@ -2,9 +2,11 @@ package preview
 
 import (
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 
+	"weir/internal/apikey"
 	"weir/internal/english"
 	"weir/policy"
 )
@@ -30,6 +32,7 @@ func (c *comparison) listRouteEdits() {
 			c.compareNewRoute(r)
 		}
 	}
+	c.listEndings()
 }
 
 // checkFallback notes what the requests of a removed route may lack for the buckets of "*".
@@ -57,7 +60,9 @@ func (c *comparison) compareBuckets(before, after *policy.Route) {
 			c.leaveUnchecked(after.Name, "it now counts in "+b.Name)
 		default:
 			c.compareCost(before, after, b.Name)
-			if was, _ := c.world.policy.Bucket(b.Name); was.Shadow || !containsAll(neededParts(was), neededParts(b)) {
+			if was, _ := c.world.policy.Bucket(b.Name); was.Shadow {
+				c.checkEndOfShadow(before, after, was, b)
+			} else if !containsAll(neededParts(was), neededParts(b)) {
 				c.checkKey(before, after, b)
 			}
 		}
@@ -128,27 +133,59 @@ func (c *comparison) checkKey(before, r *policy.Route, b *policy.Bucket) {
 	if b.Shadow { // it skips requests that lack its key
 		return
 	}
+	for part, isInPath := range c.missingParts(before, r, b) {
+		if !isInPath {
+			c.invalidates(r.Name, describeNeed(part, b.Name))
+			return
+		}
+		c.warnOfNaming(r.Name, part, b.Name)
+	}
+}
+
+func describeNeed(parts, buckets string) string {
+	return fmt.Sprintf("its requests now need %s for %s, unless that is optional", parts, buckets)
+}
+
+func (c *comparison) warnOfNaming(routes, parts, buckets string) {
+	warning := fmt.Sprintf("%s: requests that name this route instead of a path must send %s for %s", routes, parts, buckets)
+	c.effect.Warnings = appendNew(c.effect.Warnings, warning)
+}
+
+// missingParts yields the parts of a bucket's key that valid requests of a route may lack today, and whether its path has them.
+func (c *comparison) missingParts(before, r *policy.Route, b *policy.Bucket) iter.Seq2[string, bool] {
 	required := c.requiredParts(before)
+	return func(yield func(part string, isInPath bool) bool) {
+		for _, part := range neededOn(r, b) {
+			name, isParam := strings.CutPrefix(part, "params.")
+			isInPath := isParam && (r.HasParam(name) || name == r.Rest)
+			leavesPath := isParam && !isInPath && segmentOf(before, name) >= 0
+			switch {
+			case slices.Contains(required, part) && !leavesPath:
+			case c.proxySends(part, isInPath):
+			case !yield(part, isInPath):
+				return
+			}
+		}
+	}
+}
+
+// proxySends reports whether the node is inside a proxy, all of whose requests have a part.
+func (c *comparison) proxySends(part string, isInPath bool) bool {
+	if part == "params."+apikey.Param && c.engine.HashesKeys() {
+		return true
+	}
+	return c.engine.Proxy.Load() != nil && (isInPath || part == aCaller || part == "caller.ip")
+}
+
+// neededOn is neededParts with the placeholders of a route's path, which even an optional bucket needs.
+func neededOn(r *policy.Route, b *policy.Bucket) []string {
 	needed := neededParts(b)
-	for _, name := range b.Placeholders { // even an optional bucket needs those of the path
+	for _, name := range b.Placeholders {
 		if r.HasParam(name) {
 			needed = append(needed, "params."+name)
 		}
 	}
-	for _, part := range needed {
-		name, isParam := strings.CutPrefix(part, "params.")
-		isInPath := r.HasParam(name) || name == r.Rest
-		leavesPath := isParam && !isInPath && segmentOf(before, name) >= 0
-		switch {
-		case slices.Contains(required, part) && !leavesPath:
-		case isParam && isInPath:
-			warning := fmt.Sprintf("%s: requests that name this route instead of a path must send %s for %s", r.Name, part, b.Name)
-			c.effect.Warnings = appendNew(c.effect.Warnings, warning)
-		default:
-			c.invalidates(r.Name, fmt.Sprintf("its requests now need %s for %s, unless that is optional", part, b.Name))
-			return
-		}
-	}
+	return needed
 }
 
 // requiredParts returns what each valid request of a route has, under the policy in force.

@@ -82,6 +82,10 @@ func (l *limit) kind() *leaky.Traits { return l.Rule.Traits() }
 
 func (l *limit) drains() bool { return l.kind().Drains }
 
+// admitsSoon reports whether a caller who has spent the whole limit gets a unit within a minute. A lower limit for a window
+// keeps the spent share, so such a one slows callers down, but locks nobody out.
+func (l *limit) admitsSoon() bool { return l.drains() && l.Rule.Interval() <= time.Minute }
+
 // isLower reports whether the limit allows less than another one, at once or in the long run. It ignores shadow mode.
 func (l *limit) isLower(other *limit) bool {
 	if l.Unlimited || other.Unlimited {

@@ -1,0 +1,25 @@
+package engine
+
+import "weir/policy"
+
+// A Proxy describes the requests of the weir proxy that has this node inside, and is its only client. They all have a
+// path and an address, and none brings a limit or a billing day.
+type Proxy struct {
+	HashesKeys bool // all have params.key, which is a hash
+	SendsPlans bool
+}
+
+// HashesKeys reports whether params.key is always the hash of an API key. Only a node inside a proxy knows that.
+func (e *Engine) HashesKeys() bool {
+	p := e.Proxy.Load()
+	return p != nil && p.HashesKeys
+}
+
+// MayBringLimit reports whether requests can choose their limit in a bucket, by a plan or by themselves.
+func (e *Engine) MayBringLimit(b *policy.Bucket) bool {
+	p := e.Proxy.Load()
+	if p == nil {
+		return true
+	}
+	return p.SendsPlans && len(b.Flags) > 0
+}

@@ -1,0 +1,104 @@
+package engine
+
+import (
+	"context"
+	"sync/atomic"
+
+	"weir/internal/query"
+	"weir/policy"
+)
+
+var trialsQuery = query.New("trials", query.Text, query.JSON[[]trialReport]()) // the question is the hash of a policy
+
+// A Trial is a bucket in shadow mode on one route.
+type Trial struct{ Route, Bucket string }
+
+// Seen says what the requests of a [Trial] were like, since the policy was loaded.
+type Seen uint32
+
+// The bits of [Seen].
+const (
+	SeenWithKey Seen = 1 << iota
+	SeenWithoutKey
+)
+
+type trialReport struct {
+	Trial
+	Seen Seen
+}
+
+// trials has all those of a policy from the start, so that decisions only read the map.
+type trials map[Trial]*atomic.Uint32
+
+func newTrials(p *policy.Policy) trials {
+	all := make(trials)
+	add := func(r *policy.Route) {
+		for _, listed := range r.Buckets {
+			if listed.Bucket.Shadow {
+				all[Trial{r.Name, listed.Bucket.Name}] = new(atomic.Uint32)
+			}
+		}
+	}
+	for _, r := range p.Routes {
+		add(r)
+	}
+	if p.Fallback != nil {
+		add(p.Fallback)
+	}
+	return all
+}
+
+// NoteTrials notes whether a take had the keys of its buckets in shadow mode.
+func (f *InForce) NoteTrials(plan *policy.Plan) {
+	if len(f.trials) == 0 {
+		return
+	}
+	route := plan.Route
+	if plan.Unlisted {
+		route = f.Fallback.Name
+	}
+	for _, b := range plan.Buckets {
+		f.trials.note(Trial{route, b.Name}, SeenWithKey)
+	}
+	for _, s := range plan.Skipped {
+		f.trials.note(Trial{route, s.Bucket.Name}, SeenWithoutKey)
+	}
+}
+
+func (all trials) note(t Trial, s Seen) {
+	if seen := all[t]; seen != nil && Seen(seen.Load())&s == 0 {
+		seen.Or(uint32(s))
+	}
+}
+
+func (e *Engine) answerTrials(_ context.Context, hash string) (reports []trialReport, _ error) {
+	f := e.InForce()
+	for t, seen := range f.trials {
+		report := trialReport{t, Seen(seen.Load())}
+		if f.Hash() != hash { // its buckets may have other keys
+			report.Seen &^= SeenWithKey
+		}
+		if report.Seen != 0 {
+			reports = append(reports, report)
+		}
+	}
+	return reports, nil
+}
+
+// Trials returns what all members have seen. If one is silent, nothing is [SeenWithKey], because that member may have seen the opposite.
+func (e *Engine) Trials(ctx context.Context) map[Trial]Seen {
+	hash := e.Policy().Hash()
+	reports, _ := e.answerTrials(ctx, hash)
+	answers, silent := askAll(ctx, e, trialsQuery, hash)
+	for _, more := range answers {
+		reports = append(reports, more...)
+	}
+	all := make(map[Trial]Seen)
+	for _, r := range reports {
+		if len(silent) > 0 {
+			r.Seen &^= SeenWithKey
+		}
+		all[r.Trial] |= r.Seen
+	}
+	return all
+}

@@ -1,0 +1,99 @@
+package proxy
+
+import (
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+	"strings"
+
+	"weir/internal/apikey"
+	"weir/internal/clientip"
+)
+
+// keyHeader has the hash of the key in a refusal, so that a customer can quote it instead of the secret.
+const keyHeader = "Weir-Key"
+
+// Basic says what the key is in the credentials of the scheme Basic. With the zero value there is none: they may have
+// a password, which a dictionary would find from its hash.
+type Basic struct {
+	isWhole bool
+	pattern *regexp.Regexp
+}
+
+// ParseBasic reads "", "whole", or a regular expression for keys.
+func ParseBasic(text string) (Basic, error) {
+	if text == "" || text == "whole" {
+		return Basic{isWhole: text == "whole"}, nil
+	}
+	const remedy = "write whole, or a pattern that only your keys match, such as [0-9a-f]{40}"
+	alone, err := regexp.Compile(text)
+	if err != nil {
+		return Basic{}, fmt.Errorf("%w; %s", err, remedy)
+	}
+	if _, isLiteral := alone.LiteralPrefix(); isLiteral {
+		return Basic{}, errors.New("this matches only one text; " + remedy)
+	}
+	pattern, err := regexp.Compile(`^(?:` + text + `)$`)
+	if err != nil { // a \Q without its \E
+		return Basic{}, fmt.Errorf("%w; %s", err, remedy)
+	}
+	for _, password := range []string{"password", "Passw0rd"} {
+		if pattern.MatchString(password) {
+			return Basic{}, fmt.Errorf("this also matches a password such as %q; %s", password, remedy)
+		}
+	}
+	return Basic{pattern: pattern}, nil
+}
+
+// keyIn returns the key of a request, or "". It is not clear if the application could read another one.
+func (p *Proxy) keyIn(sent http.Header) (key string, isClear bool) {
+	header := sent.Get(p.config.Headers["key"])
+	words := strings.Fields(header)
+	isBasic := len(words) == 2 && strings.EqualFold(words[0], "Basic")
+	switch {
+	case apikey.IsAmbiguous(header):
+		return "", false
+	case !isBasic, p.config.Basic.isWhole:
+		return apikey.InHeader(header), true
+	case p.config.Basic.pattern != nil:
+		return p.keyInBasic(words[1])
+	}
+	p.saysBasicOnce.Do(func() {
+		p.config.Log.Warn("requests with Basic credentials count by their address, because those may have a password",
+			"hint", "if clients such as git send keys that way, give --basic with a pattern that only keys match")
+	})
+	return "", true
+}
+
+// keyInBasic is keyIn for the password or the name that matches the pattern.
+func (p *Proxy) keyInBasic(credentials string) (key string, isClear bool) {
+	decoded, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(credentials, "="))
+	if err != nil { // some applications skip what is not base64
+		return "", false
+	}
+	name, password, _ := strings.Cut(string(decoded), ":")
+	for _, part := range []string{strings.TrimSpace(name), strings.TrimSpace(password)} {
+		switch {
+		case part == "", strings.Contains(part, " "): // see apikey.OfAddress
+		case !p.config.Basic.pattern.MatchString(part):
+		case key != "" && key != part:
+			p.warnings.log("both the name and the password of a request match --basic, so it gets 400; let the pattern match only keys")
+			return "", false
+		default:
+			key = part
+		}
+	}
+	return key, true
+}
+
+// keyParam returns params.key. A request without a key, such as a preflight, gets one for its address, so that the
+// application can answer it.
+func (v *visit) keyParam(address string) string {
+	if v.keyHash != "" {
+		return v.keyHash
+	}
+	ip, _ := clientip.Parse(address)
+	return apikey.OfAddress(ip)
+}
