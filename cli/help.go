@@ -114,7 +114,7 @@ Notes:
 
 Exit status: 0 after a stop; 1 if the stop has lost counts or cut off requests other than WebSockets and event streams, or if the proxy can no longer accept connections; 2 if it cannot start.
 
-SIGTERM or Ctrl-C stops the proxy, and SIGHUP reloads --policy. It reads --token-file and --ca only at its start. One open event stream makes a stop last the whole --drain-timeout.
+SIGTERM or Ctrl-C stops the proxy, and SIGHUP reloads --policy. One open event stream makes a stop last the whole --drain-timeout.
 
 A wrong token or certificate keeps the proxy from starting, but nodes that are down do not. --when-away also applies if the policy loses its route "*".
 

@@ -239,4 +239,4 @@ func (c *Cluster) answerDrop(_ context.Context, d drop) (int, error) {
 }
 
 // WrongShare returns about what share of new keys this node's estimates refuse, under the rule where that is highest.
-func (c *Cluster) WrongShare() float64 { return c.config.Room.Estimates().WrongShare(c.clock()) }
+func (c *Cluster) WrongShare() float64 { return c.config.Room.WrongShare(c.clock()) }

@@ -20,7 +20,7 @@ type Check struct {
 	Shadow bool
 	// Attempt says that a peek is part of a take of several checks, so that its refusal starts the Penalty.
 	Attempt bool
-	// Unbilled says that a [Period] is nobody's bill, so that a node without room may estimate its count.
+	// Unbilled says that a kind which [Traits].Counts is nobody's bill, so that a node without room may estimate its count.
 	Unbilled bool
 	// Former names the same bucket under its previous window. If this
 	// bucket is empty, the holder moves the former one's share here, see [Rule.Carry].
@@ -42,8 +42,8 @@ type Check struct {
 	Penalty *Penalty
 }
 
-// IsBill reports whether the check has a period that may be somebody's bill. An estimate never refuses that.
-func (c *Check) IsBill() bool { return c.Rule.Traits().Calendar && !c.Unbilled }
+// IsBill reports whether the check has a quota that may be somebody's bill. An estimate never refuses that.
+func (c *Check) IsBill() bool { return c.Rule.Traits().Counts && !c.Unbilled }
 
 // Invented reports whether callers without account can create the bucket. Policies set
 // the lowest bit of such a fingerprint, so every table that holds the bucket knows.

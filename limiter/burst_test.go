@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/leaky"
 	"weir/limiter"
 	"weir/policy"
 	"weir/tests/kit/limitertest"
@@ -28,5 +29,32 @@ func TestCheckWithABurstHasOneCountUnderAllLimits(t *testing.T) {
 		same(t, "another window", passing("c", "2h", 0), 10)
 		s.Clock.Advance(3 * time.Second)
 		same(t, "after half of the burst has drained", passing("c", "1h", 0), 5)
+	})
+}
+
+func TestCheckWithABurstKeepsItsShareUnderAnotherLimit(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, n *limitertest.Nodes) {
+		take := func(key string, limit int64) leaky.Result {
+			c := limiter.Checks{Limits: []policy.Limit{{Key: key, Limit: limit, Window: "1d", Burst: 10, Cost: 1}}}
+			same(t, "error", n.Next().Check(t.Context(), &c), nil)
+			return c.Result(0)
+		}
+		for range 3 {
+			take("upgraded", 100)
+		}
+		same(t, "remaining after an upgrade", take("upgraded", 10_000).Remaining, 6)
+
+		passed := 0
+		for limit := int64(100); limit > 0; limit-- {
+			if take("falling", limit).Allowed {
+				passed++
+			}
+		}
+		same(t, "passed under falling limits", passed, 10)
+
+		wait := take("falling", 86_400).RetryAfter
+		same(t, "the wait at the new pace is about one unit", wait <= 1400*time.Millisecond, true)
+		n.Clock.Advance(wait)
+		same(t, "after that wait", take("falling", 86_400).Allowed, true)
 	})
 }

@@ -31,6 +31,8 @@ buckets:
   once:     {limit: 1, period: month, key: [params.id], exempt_from_global: true}
   reported: {limit: 1, period: month, key: [params.id], exempt_from_global: true, report: true}
   refunded: {limit: 1, period: month, key: [params.id], exempt_from_global: true, refund_on: [401]}
+  prepaid:  {limit: 1, rolling: 30d, key: [params.id], exempt_from_global: true, refund_on: [401]}
+  brief:    {limit: 5, rolling: 2h, key: [params.id], exempt_from_global: true, refund_on: [401]}
   any:      {limit: 100, window: 2h}
 allowances:
   lockout:  {r: {kind: lockout, key: ip64, limit: 5, window: 2h}}
@@ -114,7 +116,7 @@ func TestFullNodeKeepsTheLimitOfALogin(t *testing.T) {
 func TestFullNodeKeepsEveryKindOfLimit(t *testing.T) {
 	onEstimatingNodes(t, func(t *testing.T, n *floodedNodes) {
 		n.fill()
-		for _, bucket := range []string{"window", "wait", "period", "fixed", "rolling", "hold", "block"} {
+		for _, bucket := range []string{"window", "wait", "period", "fixed", "rolling", "hold", "block", "brief"} {
 			same(t, bucket, passesOf(20, func() bool { return new(n.take(bucket, "new", `,"can_wait":true`)).Allowed() }), 5)
 		}
 		n.operate("issued", "issue")
@@ -161,7 +163,7 @@ func TestFloodsBetweenTriesLiftNoMonthlyLimit(t *testing.T) {
 func TestEstimateNeverRefusesAPayingCustomer(t *testing.T) {
 	onEstimatingNodes(t, func(t *testing.T, n *floodedNodes) {
 		n.fill()
-		for _, bucket := range []string{"reported", "refunded"} {
+		for _, bucket := range []string{"reported", "refunded", "prepaid"} {
 			same(t, bucket, passesOf(20, func() bool { return new(n.take(bucket, "acme", "")).Allowed() }), 20)
 		}
 		for _, c := range n.Clusters {

@@ -19,11 +19,12 @@ func (n *Node) loadEstimates() {
 
 // describeEstimates returns the text of the fault that the node estimates, or "" if it does not.
 func (n *Node) describeEstimates() string {
-	if n.cluster.Room().Estimates().Bytes() == 0 {
+	percent := math.Round(100 * n.cluster.WrongShare())
+	if n.cluster.Room().Estimates().Bytes() == 0 && percent == 0 {
 		return ""
 	}
 	share := "under 1 %"
-	if percent := math.Round(100 * n.cluster.WrongShare()); percent > 0 {
+	if percent > 0 {
 		share = fmt.Sprintf("about %.0f %%", percent)
 	}
 	return "estimates the counts of keys that had no room, and wrongly refuses " + share + " of new keys"

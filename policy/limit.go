@@ -73,6 +73,7 @@ func (k Keys) CheckAt(l *Limit, at, now time.Time) (leaky.Check, error) {
 	key = binary.BigEndian.AppendUint64(key, uint64(l.keyWindow(rule)))
 	check := k.check(k.hashSubject(key[:subject]), key, true, rule, l.formerWindow(rule))
 	check.Cost = min(l.Cost, leaky.MaxCost)
+	check.Unbilled = rule.Traits().Counts
 	if check.Wait, check.Until, err = l.delays(); err != nil {
 		return leaky.Check{}, err
 	}
@@ -80,7 +81,6 @@ func (k Keys) CheckAt(l *Limit, at, now time.Time) (leaky.Check, error) {
 		return leaky.Check{}, err
 	}
 	if l.Period != "" {
-		check.Unbilled = true
 		end := period.End(at)
 		setPeriod(&check, period.Zoned(), end, end, now)
 	}
@@ -90,11 +90,21 @@ func (k Keys) CheckAt(l *Limit, at, now time.Time) (leaky.Check, error) {
 // keyWindow returns what the key of the limit's count has for its window. With a burst, the window of the rule is the time
 // in which the burst drains. That changes with the limit, so each limit would get a count of its own.
 func (l *Limit) keyWindow(rule leaky.Rule) time.Duration {
+	const withBurst = 1 << 62 // a count without one has no pace
 	if l.Burst == 0 {
 		return rule.Traits().KeyWindow(rule.Window())
 	}
 	window, _ := ParseWindow(l.Window) // the rule was made from it
-	return window
+	return window | withBurst
+}
+
+// formerWindow returns the window of the rule if the limit has a burst, see [leaky.Check.HasPace], and otherwise 0. The files of
+// releases up to 0.21 have the count under that window.
+func (l *Limit) formerWindow(rule leaky.Rule) time.Duration {
+	if l.Burst == 0 {
+		return 0
+	}
+	return rule.Window()
 }
 
 // rule returns the rule of the limit, and sets its period if it has one.

@@ -12,11 +12,11 @@ type estimate struct {
 	check *leaky.Check
 	now   int64
 
-	class    Class
-	after    int64 // units that return until then do not count
-	units    int64
-	unmarked int64 // part of units, see [Unmarked]
-	markEnds int64 // when those return
+	class       Class
+	after       int64 // units that return until then do not count
+	units       int64
+	shared      int64 // part of units, see sharedClass
+	sharedUntil int64 // when those return
 }
 
 // read sets the other fields from the first three.
@@ -27,11 +27,9 @@ func (e *estimate) read() {
 	if c.Rule.Traits().Calendar { // the sheets of the last period outlive it, and an edit may have moved the end of this one
 		e.after += int64(max(c.Rule.Interval()-c.Rule.Window()/4, 0))
 	}
-	if mayBeUnmarked(c) {
-		e.unmarked, e.markEnds = sketch.Count(Unmarked, c.Fingerprint, e.after, 0)
-	}
+	e.shared, e.sharedUntil = sketch.Count(sharedClass(c), c.Fingerprint, e.after, 0)
 	e.units, _ = sketch.Count(e.class, c.Fingerprint, e.after, 0)
-	e.units += e.unmarked
+	e.units += e.shared
 }
 
 // waitFor returns the time until at most so many units count.
@@ -42,9 +40,9 @@ func (e *estimate) waitFor(most int64) time.Duration {
 	if rule := &e.check.Rule; rule.Traits().Calendar {
 		return max(rule.Interval(), 1)
 	}
-	_, until := e.table.room.sketch.Count(e.class, e.check.Fingerprint, e.after, max(most-e.unmarked, 0))
-	if e.unmarked > most {
-		until = max(until, e.markEnds)
+	_, until := e.table.room.sketch.Count(e.class, e.check.Fingerprint, e.after, max(most-e.shared, 0))
+	if e.shared > most {
+		until = max(until, e.sharedUntil)
 	}
 	return time.Duration(max(until-e.now, 1))
 }
@@ -52,17 +50,14 @@ func (e *estimate) waitFor(most int64) time.Duration {
 // result returns that of a peek which needs so many units.
 func (e *estimate) result(need int64) leaky.Result {
 	rule := &e.check.Rule
-	res := leaky.Result{Remaining: rule.Limit() - e.units, ResetAfter: e.waitFor(0)}
+	res := leaky.Result{Remaining: max(rule.Limit()-e.units, 0), ResetAfter: e.waitFor(0)}
 	res.NoRoom = true
 	res.Allowed = need == 0 || need <= res.Remaining
 	if !res.Allowed {
 		res.RetryAfter = e.waitFor(rule.Limit() - need)
 	}
-	switch kind := rule.Traits(); {
-	case kind.Calendar:
+	if rule.Traits().Calendar {
 		res.ResetAfter = rule.Interval()
-	case !kind.Counts && !kind.Owes():
-		res.Remaining = max(res.Remaining, 0)
 	}
 	return res
 }
@@ -72,7 +67,11 @@ func (e *estimate) balance(action leaky.Action) leaky.Result {
 	rule := &e.check.Rule
 	res := e.result(1)
 	res.Allowed = true
-	if action == leaky.Charge && rule.Traits().Drains && res.Remaining >= 0 { // a later end would mean a debt
+	switch kind := rule.Traits(); {
+	case action != leaky.Charge:
+	case e.units > rule.Limit() && (kind.Counts || kind.Owes()): // only a charge states a debt, because Envoy's calls are refused by it
+		res.Remaining = rule.Limit() - e.units
+	case kind.Drains: // a later end would mean a debt
 		res.ResetAfter = min(res.ResetAfter, time.Duration(rule.Limit())*rule.Interval())
 	}
 	return res
@@ -94,7 +93,7 @@ func (e *estimate) life() int64 {
 	c := e.check
 	switch window := int64(c.Rule.Window()); {
 	case c.Rule.Traits().Calendar:
-		return int64(c.Rule.Interval())
+		return int64(c.Rule.Interval() + min(c.Rule.Window()/16, time.Minute)) // for nodes whose clocks are behind
 	case c.Rule.Traits().Drains:
 		return max(window, int64(c.Rule.Charge(0, e.now, e.units+c.Cost))-e.now) + int64(c.Until)
 	default:

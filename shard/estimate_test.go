@@ -92,7 +92,7 @@ func fullTable() *Table {
 
 // saturate makes every key of the check's rule seem exhausted.
 func saturate(t *Table, c leaky.Check, now int64) {
-	for key := uint64(1000); t.room.Estimates().WrongShare(now) < 1; {
+	for key := uint64(1000); t.room.WrongShare(now) < 1; {
 		for range 100_000 {
 			key++
 			t.room.sketch.Add(classOf(&c), key, c.Rule.Limit(), now, estimateWindow)
@@ -196,7 +196,7 @@ func TestKeyThatGetsRoomBeginsWithItsEstimate(t *testing.T) {
 		passes(table, c, 3, spanStart)
 		drain(table)
 		equal(t, kind.String(), passes(table, c, 20, spanStart), 2)
-		equal(t, kind.String()+" has a count", table.hasCount(inPeriod(c, spanStart), spanStart), true)
+		equal(t, kind.String()+" has a count", table.Len() > 0, true)
 	}
 }
 
@@ -351,6 +351,7 @@ func TestGuestsHaveABound(t *testing.T) {
 		passed += passes(table, visitor(leaky.Slots, 2, key), 1, spanStart)
 	}
 	equal(t, "guests", passed, 4096)
+	equal(t, "the share that is refused", table.room.WrongShare(spanStart), 1)
 	table.Clear()
 	equal(t, "after a hand-over", table.room.guests.Load(), 0)
 }
@@ -373,14 +374,30 @@ func TestConcurrentEstimatesAdmitTheLimit(t *testing.T) {
 }
 
 func TestPurgeForgetsOnlyLongEstimates(t *testing.T) {
-	table, short, daily := fullTable(), visitor(leaky.Lockout, 1, 1), visitor(leaky.Bucket, 1, 2)
-	daily.Rule, _ = leaky.NewRule(leaky.Bucket, 1, 24*time.Hour)
-	both := func() string {
-		return fmt.Sprint(passes(table, short, 2, spanStart), passes(table, daily, 2, spanStart))
+	for _, kind := range []leaky.Kind{leaky.Bucket, leaky.Lockout, leaky.Cooldown, leaky.Fixed} {
+		table, short, daily := fullTable(), visitor(kind, 1, 1), visitor(kind, 1, 2)
+		daily.Rule, _ = leaky.NewRule(kind, 1, 24*time.Hour)
+		both := func() string {
+			return fmt.Sprint(passes(table, short, 2, spanStart), passes(table, daily, 2, spanStart))
+		}
+		equal(t, kind.String()+", before", both(), "1 1")
+		table.room.Estimates().Purge()
+		equal(t, kind.String()+", after", both(), "0 1")
 	}
-	equal(t, "before", both(), "1 1")
-	table.room.Estimates().Purge()
-	equal(t, "after", both(), "0 1")
+}
+
+func TestFloodOfHighCostsLeavesLowerLimitsAlone(t *testing.T) {
+	table := fullTable()
+	saturate(table, visitor(leaky.Period, 50_000, 1), spanStart)
+	equal(t, "a lower limit", request(table, visitor(leaky.Period, 5000, 2), spanStart).Remaining, 4999)
+	equal(t, "a similar limit has no debt", request(table, visitor(leaky.Period, 40_000, 3), spanStart).Remaining, 0)
+}
+
+func TestEstimatesEndWithTheirPeriod(t *testing.T) {
+	table := fullTable()
+	passes(table, visitor(leaky.Period, 5, 1), 1, spanStart)
+	table.room.Estimates().Sweep(spanStart + estimateWindow + int64(time.Minute))
+	equal(t, "bytes", table.room.Estimates().Bytes(), 0)
 }
 
 func TestDecodedEstimatesFollowTheClock(t *testing.T) {

@@ -18,17 +18,28 @@ type Class = sketch.Class
 // Unmarked is the class of a dropped count of one unit whose rule is unknown, as after a restart.
 var Unmarked = sketch.NewClass(sketch.Group{Family: 0xff}, 1, 1)
 
-func mayBeUnmarked(c *leaky.Check) bool {
-	return c.Rule.Traits().OneTally() && leaky.Invented(c.Fingerprint)
+// sharedClass returns the class whose units count for the check beside those of its own, or the zero Class, which has no sheets.
+func sharedClass(c *leaky.Check) Class {
+	switch {
+	case c.Rule.Kind() == leaky.Cooldown:
+		return sketch.NewClass(sketch.Group{Family: familyOf(leaky.CooldownStart, c.Fingerprint)}, 1, 1)
+	case c.Rule.Traits().OneTally() && leaky.Invented(c.Fingerprint):
+		return Unmarked
+	}
+	return Class{}
 }
 
-// groupOf keeps kinds apart, and accounts from keys that callers can invent. Files hold the result.
+// familyOf keeps kinds apart, and accounts from keys that callers can invent. Files hold the result.
+func familyOf(kind leaky.Kind, fingerprint uint64) uint8 {
+	return uint8(kind)<<1 | uint8(fingerprint&1)
+}
+
 func groupOf(c *leaky.Check) sketch.Group {
-	kind, window := c.Rule.Kind(), c.Rule.Window()
-	if kind == leaky.Cooldown || kind == leaky.CooldownStart { // one rule starts such a wait and another asks for it, with any window
-		kind, window = leaky.Cooldown, 0
+	window := c.Rule.Window()
+	if c.Rule.Kind() == leaky.CooldownStart { // a cooldown with any window may ask for the wait
+		window = 0
 	}
-	return sketch.GroupOf(uint8(kind)<<1|uint8(c.Fingerprint&1), window)
+	return sketch.GroupOf(familyOf(c.Rule.Kind(), c.Fingerprint), window)
 }
 
 func classOf(c *leaky.Check) Class {
@@ -40,7 +51,7 @@ func classOf(c *leaky.Check) Class {
 func (r *Room) estimates(c *leaky.Check) bool { return r.OnFull() == Estimate && !c.IsBill() }
 
 func (r *Room) hasSheets(c *leaky.Check) bool {
-	return r.sketch.Has(groupOf(c)) || mayBeUnmarked(c) && r.sketch.Has(Unmarked.Group)
+	return r.sketch.Has(groupOf(c)) || r.sketch.Has(sharedClass(c).Group)
 }
 
 // ClassOf returns what [Table.KeepEstimate] needs to know about the check's count.
@@ -62,6 +73,14 @@ func (t *Table) KeepEstimate(class Class, fingerprint uint64, units, now int64) 
 	return t.room.sketch.Add(class, fingerprint, min(units, leaky.TallyUnits(w)), now, max(leaky.TallyExpiry(w)-now, 0))
 }
 
+// WrongShare returns about what share of new keys the estimates refuse at once, under the rule where that is highest.
+func (r *Room) WrongShare(now int64) float64 {
+	if r.guests.Load() >= r.mostGuests() {
+		return 1
+	}
+	return r.sketch.WrongShare(now)
+}
+
 // Estimates is the sketch of a room, as the owner of the tables sees it.
 type Estimates struct{ sketch *sketch.Sketch }
 
@@ -71,17 +90,11 @@ func (r *Room) Estimates() Estimates { return Estimates{&r.sketch} }
 // Bytes returns the memory that they take. It is 0 if there are none.
 func (e Estimates) Bytes() int64 { return e.sketch.Bytes() }
 
-// WrongShare returns about what share of new keys they refuse at once, under the rule where that is highest.
-func (e Estimates) WrongShare(now int64) float64 { return e.sketch.WrongShare(now) }
-
 // Sweep frees those that have ended.
 func (e Estimates) Sweep(now int64) { e.sketch.Sweep(now) }
 
-// Purge forgets those with a window of a day or more, and those of [Unmarked] counts.
-func (e Estimates) Purge() {
-	day := sketch.GroupOf(0, long).Octave
-	e.sketch.Forget(func(g sketch.Group) bool { return g.Octave >= day || g == Unmarked.Group })
-}
+// Purge forgets those of a day or more.
+func (e Estimates) Purge() { e.sketch.Forget(long) }
 
 // TakeChanged reports whether they have counted units since the last call.
 func (e Estimates) TakeChanged() bool { return e.sketch.TakeChanged() }

@@ -32,7 +32,7 @@ func (a claim) beats(b claim) bool {
 }
 
 // Partition is one node's part in one partition. It is not safe for concurrent use, except that
-// Decides, NeedsFormer, NeedsZone, Lost, Table and Apply may run at the same time as each other, as under a
+// Decides, NeedsFormer, NeedsPace, NeedsZone, Lost, Table and Apply may run at the same time as each other, as under a
 // read lock. [Partition.Apply] names the actions and checks that need more. No method waits for I/O or a peer.
 //
 // There are two clocks. now is a reading of a steady clock, for timeouts. at is a reading of the

@@ -4,23 +4,26 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
-	"math/bits"
 	"slices"
-	"sync/atomic"
 )
 
 // The encoded sheets follow each other up to the end of the data. Each is its head, and then its words. All integers are
 // big-endian.
 type head struct {
-	Group Group
-	Width uint8
-	Limit uint32
-	Until int64
-	Salt  uint64
-	Words int64
+	Group  Group
+	Bits   uint8
+	Limit  uint32
+	Step   int64
+	Until  int64
+	Needed int64
+	Salt   uint64
+	Words  int64
 }
 
-const chunkWords = 4096
+const (
+	chunkWords = 4096
+	maxBits    = 50 // no limit with its debt has more, and the sum of all sheets does not overflow
+)
 
 var errMalformed = errors.New("malformed sheet")
 
@@ -36,7 +39,8 @@ func (s *Sketch) TakeChanged() (changed bool) {
 func (s *Sketch) Encode(w io.Writer) error {
 	var buffer []byte
 	for _, h := range s.all() {
-		if err := binary.Write(w, binary.BigEndian, head{h.group, h.width, h.limit.Load(), h.until, h.salt, int64(len(h.words))}); err != nil {
+		d := head{h.group, h.bits, h.limit.Load(), h.step, h.until, h.needed.Load(), h.salt, int64(len(h.words))}
+		if err := binary.Write(w, binary.BigEndian, d); err != nil {
 			return err
 		}
 		for chunk := range slices.Chunk(h.words, chunkWords) {
@@ -63,6 +67,7 @@ func (s *Sketch) Decode(r io.Reader, size, shift int64) error {
 			return err
 		}
 		h.until += shift
+		h.needed.Add(shift)
 		sheets = append(sheets, h)
 	}
 	s.mu.Lock()
@@ -76,12 +81,12 @@ func decodeSheet(r *io.LimitedReader) (*sheet, error) {
 	if err := binary.Read(r, binary.BigEndian, &d); err != nil {
 		return nil, err
 	}
-	isWidth := bits.OnesCount8(d.Width) == 1 && d.Width <= 64
-	if !isWidth || d.Words < 1 || d.Words > r.N/8 {
+	if d.Bits < 1 || d.Bits > maxBits || d.Words < 1 || d.Words > r.N/8 {
 		return nil, errMalformed
 	}
-	h := &sheet{group: d.Group, width: d.Width, until: d.Until, salt: d.Salt, words: make([]atomic.Uint64, d.Words)}
-	h.limit.Store(d.Limit)
+	h := newSheet(Class{d.Group, d.Bits, d.Limit}, d.Step, d.Until, d.Words)
+	h.salt = d.Salt
+	h.needed.Store(d.Needed)
 	buffer := make([]byte, 8*min(d.Words, chunkWords))
 	for chunk := range slices.Chunk(h.words, chunkWords) {
 		if _, err := io.ReadFull(r, buffer[:8*len(chunk)]); err != nil {

@@ -6,27 +6,26 @@ import (
 	"sync/atomic"
 )
 
-const (
-	cellsOfKey = 3
+const cellsOfKey = 3
 
-	// maxUnits bounds a cell, so that the sum of all sheets does not overflow. No limit with its debt is as high.
-	maxUnits = 1 << 50
-)
-
-// sheet has the units of a group that return at one instant, in cells of one width.
+// sheet has the units of a group that return at one instant, under limits with the same number of bits.
 type sheet struct {
 	group Group
-	width uint8
+	bits  uint8
+	width uint8 // of a cell: 1, 2, 4 and so on
+	step  int64 // see [Group.step]
 	until int64
 	salt  uint64 // so that nobody can choose keys that share the cells of another
 
 	limit   atomic.Uint32 // the lowest under which it has counted
+	needed  atomic.Int64  // when its last unit has had its life; before until
 	changed atomic.Bool   // since the last call of [Sketch.TakeChanged]
 	words   []atomic.Uint64
 }
 
-func newSheet(class Class, until, words int64) *sheet {
-	h := &sheet{group: class.Group, width: class.width, until: until, salt: rand.Uint64(), words: make([]atomic.Uint64, words)}
+func newSheet(class Class, step, until, words int64) *sheet {
+	h := &sheet{group: class.Group, bits: class.bits, step: step, until: until, salt: rand.Uint64(), words: make([]atomic.Uint64, words)}
+	h.width = 1 << bits.Len8(class.bits-1)
 	h.limit.Store(class.limit)
 	return h
 }
@@ -53,7 +52,7 @@ func (h *sheet) count(key uint64) uint64 {
 }
 
 func (h *sheet) add(key, units uint64) {
-	count := min(h.count(key)+units, h.mask(), maxUnits)
+	count := min(h.count(key)+units, 1<<h.bits-1)
 	for n := range uint64(cellsOfKey) {
 		word, shift := h.cell(key, n)
 		for w := word.Load(); w>>shift&h.mask() < count; w = word.Load() {
@@ -65,7 +64,11 @@ func (h *sheet) add(key, units uint64) {
 	}
 }
 
-func (h *sheet) noteLimit(limit uint32) {
+// note notes the limit of new units, and the end of their life.
+func (h *sheet) note(limit uint32, end int64) {
+	for latest := h.needed.Load(); end > latest; latest = h.needed.Load() {
+		h.needed.CompareAndSwap(latest, end)
+	}
 	for lowest := h.limit.Load(); limit < lowest; lowest = h.limit.Load() {
 		h.limit.CompareAndSwap(lowest, limit)
 	}

@@ -44,14 +44,13 @@ func GroupOf(family uint8, window time.Duration) Group {
 // Class is what a sketch needs to know about the rule of a key.
 type Class struct {
 	Group
-	width uint8  // the bits of a cell: 1, 2, 4 and so on
+	bits  uint8  // of the highest count that matters
 	limit uint32 // only for [Sketch.WrongShare]
 }
 
 // NewClass returns the class of keys that are refused at a limit, and whose counts matter up to most.
 func NewClass(group Group, limit, most int64) Class {
-	needed := bits.Len64(uint64(most))
-	return Class{group, 1 << bits.Len(uint(needed-1)), uint32(min(limit, math.MaxUint32))}
+	return Class{group, uint8(bits.Len64(uint64(most))), uint32(min(limit, math.MaxUint32))}
 }
 
 // Sketch is safe for concurrent use, and reading it takes no lock. Calls of Add for the same key must not overlap.
@@ -85,11 +84,11 @@ func (s *Sketch) load() groups {
 func (s *Sketch) all() []*sheet { return slices.Concat(slices.Collect(maps.Values(s.load()))...) }
 
 // Count returns the units of a key that return after an instant, and when at most so many of them are left, or 0 if that is so
-// already. They include those that were counted under a lower limit. Wider cells are left out, or a flood of high costs would
-// exhaust all small limits.
+// already. They include those that were counted under a lower limit. Those of much higher limits are left out, or a flood of
+// high costs would exhaust all small limits.
 func (s *Sketch) Count(class Class, key uint64, after, most int64) (units, until int64) {
 	for _, h := range s.load()[class.Group] {
-		if h.until <= after || h.width > class.width {
+		if h.until <= after || h.bits > class.bits {
 			continue
 		}
 		units += int64(h.count(key))
@@ -111,7 +110,7 @@ func (s *Sketch) Add(class Class, key uint64, units, now, life int64) bool {
 		return false
 	}
 	h.add(key, uint64(units))
-	h.noteLimit(class.limit)
+	h.note(class.limit, now+life)
 	return true
 }
 
@@ -128,7 +127,7 @@ func (g Group) step(life int64) int64 {
 func (s *Sketch) find(class Class, now, life int64) *sheet {
 	for _, h := range s.load()[class.Group] {
 		late := h.until - (now + life)
-		if h.width == class.width && 0 < late && late <= class.step(life) {
+		if h.bits == class.bits && 0 < late && late <= class.step(life) {
 			return h
 		}
 	}
@@ -146,7 +145,8 @@ func (s *Sketch) open(class Class, now, life int64) *sheet {
 	step := class.step(life)
 	until := (now+life)/step*step + step
 	share := (s.words - wordsOf(sheets)) / int64(len(sheets)+4)
-	h := newSheet(class, until, max(min(share, (until-now)/wordTime), minWords))
+	h := newSheet(class, step, until, max(min(share, (until-now)/wordTime), minWords))
+	h.needed.Store(now + life)
 	s.publish(append(sheets, h))
 	return h
 }
@@ -158,14 +158,15 @@ func wordsOf(sheets []*sheet) (words int64) {
 	return words
 }
 
-// Sweep frees the sheets whose units have returned.
+// Sweep frees the sheets whose units have all had their life.
 func (s *Sketch) Sweep(now int64) {
-	s.drop(func(h *sheet) bool { return h.until <= now })
+	s.drop(func(h *sheet) bool { return h.needed.Load() <= now })
 }
 
-// Forget drops the sheets of some groups.
-func (s *Sketch) Forget(chosen func(Group) bool) {
-	s.drop(func(h *sheet) bool { return chosen(h.group) })
+// Forget drops the sheets for windows or lives of about that length, or longer.
+func (s *Sketch) Forget(length time.Duration) {
+	least := Group{}.step(int64(length))
+	s.drop(func(h *sheet) bool { return h.step >= least })
 }
 
 func (s *Sketch) drop(isOver func(*sheet) bool) {
@@ -203,7 +204,7 @@ func (s *Sketch) WrongShare(now int64) float64 {
 	tried := make(map[Class]bool)
 	most := 0
 	for _, h := range s.all() {
-		class := Class{h.group, h.width, h.limit.Load()}
+		class := Class{h.group, h.bits, h.limit.Load()}
 		if !tried[class] {
 			tried[class] = true
 			most = max(most, s.exhausted(class, sample, now))

@@ -1,0 +1,25 @@
+package holder
+
+import "weir/leaky"
+
+// NeedsPace reports whether the check's count has a pace, which is missing, about to expire or that of another limit.
+func (p *Partition) NeedsPace(check *leaky.Check, at int64) bool {
+	return check.HasPace() && !check.Rule.KeepsPace(p.table.Get(check.Pace()), at)
+}
+
+// KeepPace converts the check's count to the pace of its rule, and stores that, if NeedsPace. An empty count gets no pace,
+// or that would take room without asking for it. So call it before and after a decision. No other may run at the same time.
+func (p *Partition) KeepPace(check *leaky.Check, at int64) {
+	if !p.NeedsPace(check, at) || check.Rule.Bans() {
+		return
+	}
+	w, pace := p.table.Get(check.Fingerprint), p.table.Get(check.Pace())
+	if leaky.Expired(w, at) {
+		p.empty(check.Pace(), at)
+		return
+	}
+	p.table.Set(check.Fingerprint, check.Rule.AtOwnPace(w, pace, at), at)
+	p.table.Set(check.Pace(), check.Rule.NextPace(pace, at), at)
+	p.change(check.Fingerprint, 0, true)
+	p.change(check.Pace(), 0, true)
+}
