@@ -114,3 +114,34 @@ func TestWhyShowsSupportNoReset(t *testing.T) {
 	}
 	same(t, "remedy", find(`to lift.*`, c.run(whyAddress+" --token-file", writeTemp(t, supportLine))), "to lift that, ask an admin")
 }
+
+func TestWhyShowsSupportTheResetOfACustomer(t *testing.T) {
+	t.Parallel()
+	const rules = `version: 1
+buckets:
+  posts:  {limit: 1, fixed: 1h, key: [account], block_for: 2h}
+  logins: {limit: 1, fixed: 1h, key: [account, ip], block_for: 2h}`
+	tokens := writeTemp(t, supportLine+rootLine)
+	c := withCustomers{T: t, Cluster: nodetest.Start(t, 1, nodetest.ParsePolicy(t, rules), testclock.New(), func(c *daemon.Config) {
+		c.Credentials.Tokens = tokens
+	})}
+	for range 2 {
+		c.run("decide --bucket posts --account 1 --token-file", writeTemp(t, rootLine))
+		c.run("decide --bucket logins --account 2 --ip 203.0.113.7 --token-file", writeTemp(t, rootLine))
+	}
+	remedy := func(account string) string {
+		return find(`to lift.*--account \d`, c.run("why --account "+account+" --token-file", writeTemp(t, supportLine)))
+	}
+	same(t, "of a limit", remedy("1"), "to lift that: weir decide --action reset --bucket posts --account 1")
+	same(t, "of a refusal", remedy("2"), "to lift that, add what its key lacks to: weir decide --action reset --bucket logins --account 2")
+}
+
+func TestWhyShowsTheBlockOfAnApplication(t *testing.T) {
+	t.Parallel()
+	c := withCustomers{T: t, Cluster: nodetest.Start(t, 1, nodetest.ParsePolicy(t, bruteForce), testclock.New())}
+	c.run("block --account 1 --application shop --for 2h --by anna")
+	const byAnna = " is blocked by anna (unverified) until "
+	same(t, "alone", find(`Account.*until \S+`, c.run("why --account 1")), "Account 1 (bearer shop)"+byAnna+"02:00:00")
+	c.run("block --account 1 --for 1h --by anna")
+	same(t, "with its account", find(`Account.*until \S+`, c.run("why --account 1")), "Account 1"+byAnna+"01:00:00")
+}

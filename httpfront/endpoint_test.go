@@ -47,6 +47,7 @@ var served = []string{
 	"GET /v1/top admin admin",
 	"POST /v1/key-hash admin admin",
 	"POST /v1/why admin admin",
+	"POST /v1/counts admin admin",
 	"POST /v1/inspect admin admin",
 	"GET /v1/policy admin admin",
 	"POST /v1/policy/reload admin admin",
@@ -136,6 +137,8 @@ func askOf(method, path string) (ask, body string) {
 		return path, `{"policy":"version: 1"}`
 	case "/v1/key-hash":
 		return path, `{"key":"k"}`
+	case "/v1/counts":
+		return path, `{"action":"refund","route":"GET /plain","caller":{"account":"2"}}`
 	case "/v1/dismiss":
 		return path, `{}`
 	case "/v1/purge":

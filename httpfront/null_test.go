@@ -38,6 +38,7 @@ var nullBodies = map[string][]string{
 	"/v1/policy/preview": {`{"policy":"version: 1"}`},
 	"/v1/forget":         {`{"member":"gone"}`},
 	"/v1/key-hash":       {`{"key":"k"}`},
+	"/v1/counts":         {`{"action":"refund","route":"GET /plain","caller":{"account":"2"}}`},
 	"/v1/dismiss":        {`{}`},
 	"/v1/purge":          {`{"up_to":1,"dry_run":true}`},
 	"/v1/block":          {`{"caller":{"account":"2"},"for":"1h"}`, `{"params":{"org":"globex"},"for":"1h"}`},

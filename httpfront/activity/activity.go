@@ -65,6 +65,7 @@ type Recorder struct {
 	shadow  map[string]uint64       // the same in shadow mode
 	dropped uint64                  // takes at the last update
 	current int64                   // step of the last update
+	since   int64                   // first step for which this node has the histories of all; see earlier.go
 	own     history
 	peers   map[string]*peer
 
@@ -77,8 +78,9 @@ type Recorder struct {
 
 // New returns a recorder with an empty history.
 func New(config Config) *Recorder {
+	now := stepOf(config.Now())
 	return &Recorder{
-		config: config, seed: maphash.MakeSeed(), current: stepOf(config.Now()),
+		config: config, seed: maphash.MakeSeed(), current: now, since: now,
 		peers: make(map[string]*peer), watched: make(map[string]bool),
 	}
 }
@@ -151,6 +153,7 @@ func (r *Recorder) Update() {
 	if step := stepOf(r.config.Now()); step != r.current {
 		s.trim()
 		r.current = step
+		r.since = min(r.since, step) // the clock may have been set back
 		maps.DeleteFunc(r.peers, func(_ string, p *peer) bool { return p.until < step-Steps })
 		for _, h := range r.histories() {
 			h.eraseBefore(step - Steps)

@@ -222,7 +222,7 @@ func TestCountsAfterResetOfCounter(t *testing.T) {
 	n.refused["x"] = 2
 	n.Update()
 	n.pass(1)
-	same(t, "top", n.Top(), &Top{Seconds: 600, Callers: []Caller{}, Buckets: []Bucket{{"x", 7}}})
+	same(t, "top", n.Top(), &Top{Seconds: 600, Since: beginning.Truncate(Step).UTC(), Callers: []Caller{}, Buckets: []Bucket{{"x", 7}}})
 }
 
 func TestConcurrentUpdatesCountOnce(t *testing.T) {

@@ -85,7 +85,7 @@ func (r *Recorder) histories() []*history {
 // steps yields the finished steps of all nodes.
 func (r *Recorder) steps(yield func(*step) bool) {
 	for _, h := range r.histories() {
-		for number := r.current - Steps; number < r.current; number++ {
+		for number := r.first(); number < r.current; number++ {
 			if !yield(h.at(number)) {
 				return
 			}
@@ -132,6 +132,8 @@ type Top struct {
 	Shadow   []Bucket `json:"shadow,omitempty"` // what buckets in shadow mode would have refused
 	Keys     []Key    `json:"keys,omitempty"`
 	Unlisted []Route  `json:"unlisted,omitempty"`
+
+	Since time.Time `json:"since,omitzero"` // where the lists begin, if no node remembers all Seconds
 
 	Rejected []Rejection `json:"rejected,omitempty"`
 
@@ -183,6 +185,9 @@ func (r *Recorder) Top() *Top {
 		rejected.addAll(s.Rejected)
 	}
 	t := &Top{Seconds: int64(Steps * Step / time.Second), Callers: []Caller{}, Buckets: []Bucket{}}
+	if r.since > r.current-Steps {
+		t.Since = time.Unix(0, r.since*int64(Step)).UTC()
+	}
 	for _, hash := range callers.ranked(20) {
 		t.Callers = append(t.Callers, Caller{Hash: hash, Refused: callers[hash]})
 	}

@@ -32,6 +32,8 @@ type Bucket struct {
 	Limit int64   `json:"limit"`
 	Burst int64   `json:"burst,omitzero"` // only if it differs from Limit
 	Per   float64 `json:"per,omitzero"`   // seconds in which Limit returns; only with Burst, which drains in Window
+
+	Plans []string `json:"plans,omitzero"` // the flags that have a limit of their own
 	Traits
 }
 

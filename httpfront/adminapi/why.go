@@ -37,7 +37,7 @@ type Explanation struct {
 	Missing  []string            `json:"missing"`          // members that did not answer
 	Shadow   []customers.Refusal `json:"shadow,omitempty"` // what limits in shadow mode would have refused
 	Account  string              `json:"account,omitzero"` // behind a hash, if a node shows accounts
-	Support  bool                `json:"support,omitzero"` // the question came with a token that may not reset
+	Support  bool                `json:"support,omitzero"` // the question came with a token that may reset only customers
 
 	// Of an account, an address or params.
 	Limits     []Standing      `json:"limits,omitzero"`  // the fullest first

@@ -54,7 +54,7 @@ func (sv *Service) SetOverrides(ctx context.Context, by string, list ...Override
 	}
 	author := history.OriginOf(ctx)
 	author.By = by
-	batch, set, err := sv.prepareOverrides(author, list)
+	batch, set, err := sv.prepareOverrides(ctx, author, list)
 	if err == nil {
 		err = sv.checkStorage(ctx, list)
 	}
@@ -83,7 +83,7 @@ func (sv *Service) CheckOverrides(ctx context.Context, list ...Override) (Overri
 	if err != nil {
 		return OverridesSet{}, err
 	}
-	batch, set, err := sv.prepareOverrides(history.Origin{}, list)
+	batch, set, err := sv.prepareOverrides(ctx, history.Origin{}, list)
 	if err == nil {
 		err = sv.checkStorage(ctx, list)
 	}

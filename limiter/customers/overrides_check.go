@@ -2,8 +2,10 @@ package customers
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -54,10 +56,21 @@ func checkKey(s Subject, name string) *policy.FieldError {
 	return cmp.Or(err, checkText(subjectField(s), s.Value, maxSubject), checkText("name", name, maxName))
 }
 
+const untidy = "it has a space or an invisible character at one end, or a control character"
+
 // isUntidy reports whether a name has characters that come from copying it, and that nobody sees.
 func isUntidy(name string) bool {
 	invisible := func(c rune) bool { return unicode.IsSpace(c) || unicode.Is(unicode.Cf, c) }
 	return strings.TrimFunc(name, invisible) != name || strings.ContainsFunc(name, unicode.IsControl)
+}
+
+// isMiscopied reports whether the customer of an override has an untidy name, and neither a count nor another override.
+func (sv *Service) isMiscopied(ctx context.Context, o *Override) bool {
+	if o.Blocked || !isUntidy(o.Subject.Value) || len(sv.Overrides(o.Subject)) > 0 {
+		return false
+	}
+	found, _ := sv.Examine(ctx, Question{Subjects: []Subject{o.Subject}}) // without an answer, it has no count
+	return !slices.ContainsFunc(found.Limits, func(s Standing) bool { return s.Used > 0 && len(s.Key) > 0 })
 }
 
 // checkOverride returns the first error that does not depend on the policy.
@@ -65,7 +78,6 @@ func checkOverride(o *Override, now time.Time) *policy.FieldError {
 	if err := cmp.Or(checkKey(o.Subject, o.Name), checkText("reason", o.Reason, maxReason), checkText("by", o.By, maxName)); err != nil {
 		return err
 	}
-	const untidy = "it has a space or an invisible character at one end, or a control character"
 	hasTerms := o.Flags != nil || len(o.Limits) > 0 || len(o.Extra) > 0 || o.BillingDay != 0 || o.Zone != ""
 	isPlainBlock := !hasTerms && !o.Until.IsZero() && o.Subject.Param != ""
 	switch {
@@ -75,8 +87,6 @@ func checkOverride(o *Override, now time.Time) *policy.FieldError {
 		return fieldError("blocked", "a block has a param and an end, and changes nothing else")
 	case !o.Blocked && !hasTerms:
 		return fieldError("", "the override changes nothing; give flags, limits, extra, a billing day or a zone")
-	case !o.Blocked && isUntidy(o.Subject.Value):
-		return fieldError(subjectField(o.Subject), untidy)
 	case isUntidy(o.Name):
 		return fieldError("name", untidy)
 	case len(o.Flags) > maxTerms:

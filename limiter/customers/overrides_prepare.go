@@ -2,6 +2,7 @@ package customers
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"time"
 
@@ -13,7 +14,7 @@ import (
 )
 
 // prepareOverrides checks a list, and returns its records.
-func (sv *Service) prepareOverrides(author history.Origin, list []Override) ([]records.Record, OverridesSet, error) {
+func (sv *Service) prepareOverrides(ctx context.Context, author history.Origin, list []Override) ([]records.Record, OverridesSet, error) {
 	p := preparation{
 		index:      &sv.engine.Overrides,
 		now:        sv.engine.Now(),
@@ -31,6 +32,9 @@ func (sv *Service) prepareOverrides(author history.Origin, list []Override) ([]r
 		o.Verified = author.Verified
 		p.rest = list[i+1:]
 		r, err := p.add(o)
+		if err == nil && sv.isMiscopied(ctx, &o) {
+			err = fieldError(subjectField(o.Subject), untidy)
+		}
 		if err != nil {
 			return nil, OverridesSet{}, &OverrideError{i, err}
 		}

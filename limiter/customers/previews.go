@@ -17,7 +17,7 @@ func (sv *Service) PreviewOverrides(ctx context.Context, list ...Override) (*pre
 	if err != nil {
 		return nil, err
 	}
-	list, err = sv.asStored(list)
+	list, err = sv.asStored(ctx, list)
 	if err != nil {
 		return nil, err
 	}
@@ -25,8 +25,8 @@ func (sv *Service) PreviewOverrides(ctx context.Context, list ...Override) (*pre
 }
 
 // asStored checks a list, and returns it with the times that it would be stored with.
-func (sv *Service) asStored(list []Override) ([]Override, error) {
-	batch, _, err := sv.prepareOverrides(history.Origin{}, list)
+func (sv *Service) asStored(ctx context.Context, list []Override) ([]Override, error) {
+	batch, _, err := sv.prepareOverrides(ctx, history.Origin{}, list)
 	stored := make([]Override, 0, len(list))
 	for _, r := range batch {
 		o, _ := override.Decode(r.Key, r.Value) // it was just encoded
@@ -68,7 +68,7 @@ func (sv *Service) endWithPeriods(ctx context.Context, list []Override) ([]Overr
 	for _, i := range open {
 		list[i].Until = time.Date(lastYear, time.January, 1, 0, 0, 0, 0, time.UTC) // valid until the true end is known
 	}
-	stored, err := sv.asStored(list)
+	stored, err := sv.asStored(ctx, list)
 	if err != nil {
 		return nil, err
 	}

@@ -18,10 +18,10 @@ import (
 //
 // It has two halves, one for callers with an account and one for addresses. So a flood of new addresses
 // displaces no record of an account. A caller belongs to one page of its half. In a full page, a new
-// record replaces the one whose latest refusal is oldest. A full log takes 10 to 20 MB.
+// record replaces the one whose latest refusal is oldest. A full log takes 10 to 25 MB.
 //
 // It is only in memory, and leaves a node only for other nodes and the admin port. It has a hash of the account, and in
-// clear text the visitor's address, the application, the route, the bucket and the values of its params, up to 128
+// clear text the visitor's address, the application, the route, the bucket and the values of its params, up to 320
 // bytes and none with an @. Keys of /v1/check, descriptor values and e-mail addresses stay hashes. Of a path that falls
 // to "*" it keeps the first word, as in GET /v1/users/*; of an unlisted route name, the words and placeholders. With
 // --show-accounts it also has the accounts, including those that shadow mode would refuse.
@@ -36,7 +36,7 @@ const (
 	remembered  = 10 * time.Minute // after the latest refusal
 	maxListed   = 100              // refusals in one answer
 	maxValues   = 8                // by which a record can be found
-	maxParams   = 128              // bytes of Refusal.Params
+	maxParams   = 320              // bytes of Refusal.Params
 	maxAddress  = 64               // bytes; a longer text is no address
 )
 

@@ -29,6 +29,9 @@ type Refusal struct {
 	// Estimated means that the estimate of a full node would refuse such a request now.
 	Estimated bool `json:"estimated,omitzero"`
 
+	// OfCustomer means that the count with that penalty has an account or a param in its key.
+	OfCustomer bool `json:"of_customer,omitzero"`
+
 	// Oversized is the cost of the latest request, if that would be refused now although one unit would pass.
 	Oversized int64 `json:"oversized,omitzero"`
 

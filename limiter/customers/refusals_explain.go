@@ -37,6 +37,7 @@ func (sv *Service) explain(ctx context.Context, records []record) []Refusal {
 		} else if t.Refused() {
 			wait = engine.RetryAfter(t.Checks[0].Rule, t.Outcomes[0].Stated())
 			r.BlockedUntil = penaltyEnds[i]
+			r.OfCustomer = !r.BlockedUntil.IsZero() && r.hasCustomer()
 			r.Estimated = t.Outcomes[0].Cause == txn.Estimated
 			if o := &t.Outcomes[0]; o.Computed() && hasUnitLeft(o) && r.BlockedUntil.IsZero() {
 				r.Oversized = t.Checks[0].Cost
@@ -61,6 +62,15 @@ func (sv *Service) blockedFor(p *engine.InForce, r *record, overridden map[uint6
 		wait = max(wait, sv.blockedUntil(s).Sub(sv.engine.Now()))
 	}
 	return wait
+}
+
+// hasCustomer reports whether a bucket has refused whose key has the account or a param of the request.
+func (r *record) hasCustomer() bool {
+	if r.bucket == nil {
+		return false
+	}
+	hasAccount := r.Credential != "" && slices.Contains(r.bucket.Subjects(), "")
+	return hasAccount || len(r.values) > 0
 }
 
 func hasUnitLeft(o *txn.Outcome) bool {

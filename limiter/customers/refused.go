@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
+	"unicode/utf8"
 
 	"weir/internal/clientip"
 	"weir/leaky"
@@ -98,15 +100,31 @@ func (r *Refused) fills(p *policy.Policy, placeholder string) bool {
 func (r *Refused) params() string {
 	var pairs []string
 	for _, v := range r.Values {
-		if r.parts == nil || strings.Contains(v.Value, "@") {
+		if r.parts == nil || len(v.Value) > maxParams || strings.Contains(v.Value, "@") {
 			return ""
 		}
-		pairs = append(pairs, url.QueryEscape(v.Key)+"="+url.QueryEscape(v.Value))
+		pairs = append(pairs, escape(v.Key)+"="+escape(v.Value))
 	}
-	if text := strings.ReplaceAll(strings.Join(pairs, "&"), "+", "%20"); len(text) <= maxParams {
+	if text := strings.Join(pairs, "&"); len(text) <= maxParams {
 		return text
 	}
 	return ""
+}
+
+// escape encodes a text for a URL's query, but leaves the letters of all scripts as they are. Their codes would take
+// three times the room.
+func escape(text string) string {
+	var b strings.Builder
+	for text != "" {
+		c, size := utf8.DecodeRuneInString(text)
+		if unicode.In(c, unicode.Letter, unicode.Digit, unicode.Mark) {
+			b.WriteRune(c)
+		} else {
+			b.WriteString(strings.Replace(url.QueryEscape(text[:size]), "+", "%20", 1))
+		}
+		text = text[size:]
+	}
+	return b.String()
 }
 
 // record returns the record that begins with this request.

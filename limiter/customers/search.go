@@ -4,15 +4,19 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"golang.org/x/text/unicode/norm"
 
 	"weir/internal/fair"
 	"weir/internal/records/names"
 )
 
-// Customers returns up to limit subjects whose value contains the text, whatever its letter case: those with a name or an
-// override. Values that equal the text come first.
-func (sv *Service) Customers(text string, limit int) []Subject {
-	s := search{text: strings.ToLower(text), limit: limit}
+// Customers returns up to limit subjects whose value contains the text, whatever its letter case and accents: those with a
+// name or an override. Values that equal the text come first.
+func (sv *Service) Customers(text string, limit int) (subjects []Subject) {
+	s := search{text: fold(text), limit: limit}
 	for known := range sv.engine.Names.All() {
 		for param, value := range names.KeyOf(known).Subjects() {
 			s.consider(Subject{Param: param, Value: value})
@@ -21,33 +25,55 @@ func (sv *Service) Customers(text string, limit int) []Subject {
 	for subject := range sv.engine.Overrides.All(sv.engine.Now().UnixNano()) {
 		s.consider(subject)
 	}
-	return s.found
+	for _, m := range s.found {
+		subjects = append(subjects, m.Subject)
+	}
+	return subjects
+}
+
+// fold returns a text in lower case, and without accents.
+func fold(text string) string {
+	if !strings.ContainsFunc(text, func(c rune) bool { return c >= utf8.RuneSelf }) {
+		return strings.ToLower(text)
+	}
+	return strings.Map(func(c rune) rune {
+		if isAccent := 0x300 <= c && c <= 0x36f; isAccent {
+			return -1
+		}
+		return unicode.ToLower(unicode.ToUpper(c)) // Σ has two small forms
+	}, norm.NFD.String(text))
 }
 
 // search keeps the first subjects that contain a text.
 type search struct {
-	text  string // in lower case
+	text  string // folded
 	limit int
 
 	pacer fair.Pacer
-	found []Subject
+	found []match
+}
+
+type match struct {
+	Subject
+	rank int // 0 if the whole value matches, or else 1
 }
 
 func (s *search) consider(subject Subject) {
 	s.pacer.Step()
-	if !strings.Contains(strings.ToLower(subject.Value), s.text) {
+	value := fold(subject.Value)
+	if !strings.Contains(value, s.text) {
 		return
 	}
-	if n := len(s.found); n > 0 && n == s.limit && s.compare(subject, s.found[n-1]) > 0 {
+	m := match{subject, min(len(value)-len(s.text), 1)}
+	if n := len(s.found); n > 0 && n == s.limit && m.compare(s.found[n-1]) > 0 {
 		return
 	}
-	at, known := slices.BinarySearchFunc(s.found, subject, s.compare)
+	at, known := slices.BinarySearchFunc(s.found, m, match.compare)
 	if !known && at < s.limit {
-		s.found = slices.Insert(s.found, at, subject)[:min(len(s.found)+1, s.limit)]
+		s.found = slices.Insert(s.found, at, m)[:min(len(s.found)+1, s.limit)]
 	}
 }
 
-func (s *search) compare(a, b Subject) int {
-	rank := func(subject Subject) int { return min(len(subject.Value)-len(s.text), 1) }
-	return cmp.Or(cmp.Compare(rank(a), rank(b)), strings.Compare(a.Value, b.Value), strings.Compare(a.Param, b.Param))
+func (m match) compare(other match) int {
+	return cmp.Or(cmp.Compare(m.rank, other.rank), strings.Compare(m.Value, other.Value), strings.Compare(m.Param, other.Param))
 }

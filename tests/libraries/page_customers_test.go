@@ -75,8 +75,8 @@ func (s *shop) spend(org string, cost int) bool {
 	return nodetest.Parse[nodetest.Decision](s.t, answer).Allowed
 }
 
-// varying matches the random part of an override's name, and times in the browser's zone.
-var varying = regexp.MustCompile(`(-|since |at )([0-9a-f]{6}\b|\d\d:\d\d(:\d\d)?)`)
+// varying matches the random part of an override's name, and times of day.
+var varying = regexp.MustCompile(`(-|since |at )([0-9a-f]{6}\b|\d\d:\d\d(:\d\d)?( UTC)?)`)
 
 // shows waits until the visible elements of a selector have these texts, with bars between them. On a busy machine a node
 // may be too late with its refusals, so shows then refreshes the view.
@@ -275,7 +275,7 @@ func (s *shop) checksAndRemovesOverrides() {
 	s.enter("search", "ogr=new")
 	s.shows("#reason", `No answer: params.ogr: no limit counts by params.ogr; use org`)
 	s.enter("search", "org=new")
-	s.shows("#doubts p", "This view has no count and no override. Check the spelling: Acme is not acme.", "Not examined, apart from recent refusals: plans or limits that requests bring.")
+	s.shows("#reason, #doubts p", "org=new"+unknown)
 	s.choose("bucket", "monthly")
 	s.enter("amount", "10.000")
 	s.shows("#amount-error", "Write a whole number, such as 10,000.")
@@ -318,22 +318,22 @@ func (s *shop) blocks() {
 	s.shows("#overrides li:first-child button", "Remove…")
 	same(s.t, "it is allowed again", fmt.Sprint(s.spend("new", 1)), "true")
 
-	blockAndUnblock := func(title, as string) {
+	blockAndUnblock := func(title string) {
 		s.t.Helper()
 		s.shows("#customer-title, #add", title, "Block…")
 		s.enter("until", "2h")
 		s.click("#sure-yes")
-		s.shows("#reason", "Blocked"+as+" by anna (unverified)"+end+".")
+		s.shows("#reason", "Blocked by anna (unverified)"+end+".")
 		s.click("#overrides button")
 		s.click("#sure-yes")
 		s.shows("#no-overrides", "None.")
 	}
 	s.enter("search", "203.0.113.7")
-	blockAndUnblock("address 203.0.113.7", "")
+	blockAndUnblock("address 203.0.113.7")
 	s.enter("search", "1001")
 	s.focuses("#found a")
 	s.press(kb.ArrowDown + "\r")
-	blockAndUnblock("account 1001", " as session")
+	blockAndUnblock("account 1001")
 }
 
 // admitsDoubts changes the node's answers into those that a healthy cluster does not give.

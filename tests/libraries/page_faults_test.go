@@ -191,8 +191,10 @@ func TestStatusPageExplainsFaults(t *testing.T) {
 		b.enter("search", account)
 		b.focuses("#found a")
 		b.click(`#found [href="#account=` + account + `"]`)
-		s.says("#reason", "Limited now: refused by exports (org=acme), free again in N ("+route+" as bot from 10.0.3.17, 30 times since N).")
-		same(t, "refusals", changing.ReplaceAllString(b.table("#refusals tbody"), "N"), "exports (org=acme)|30|N|N|"+route+"|bot|10.0.3.17")
+		s.says("#reason", "Limited now: refused by exports (org=acme), free again in N ("+
+			route+" as bot from 10.0.3.17, 30 times since N\u00a0UTC).")
+		same(t, "refusals", changing.ReplaceAllString(b.table("#refusals tbody"), "N"),
+			"exports (org=acme)|30|N\u00a0UTC|N|"+route+"|bot|10.0.3.17")
 		b.legible("a caller is explained")
 		s.post(1, 8081, "/v1/block", `{"caller":{"account":"`+account+`","credential":"bot"},"for":"2h","reason":"ticket 4711","by":"anna"}`)
 		const long = "a script of this customer sends the same export again and again, see ticket 4712"

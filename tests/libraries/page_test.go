@@ -106,7 +106,8 @@ func TestStatusPageShowsTheWholeCluster(t *testing.T) {
 	if err := json.Unmarshal([]byte(text), &blocked); err != nil || status != 200 {
 		t.Fatal(status, text)
 	}
-	soon(b, "a caller is blocked", b.table, "#blocks tbody", "account 1000 (session)|"+blocked.EndsAt.Local().Format("Jan 2 15:04")+"|anna (unverified): it does not wait")
+	end := blocked.EndsAt.UTC().Format("Jan 2 15:04\u00a0UTC")
+	soon(b, "a caller is blocked", b.table, "#blocks tbody", "account 1000 (session)|"+end+"|anna (unverified): it does not wait")
 	b.tries(f)
 	b.legible("all is well")
 	f.Start(4, append(another, "--name", "four")...)
@@ -117,6 +118,7 @@ func TestStatusPageShowsTheWholeCluster(t *testing.T) {
 
 	same(t, "complaints of the browser", strings.Join(b.complaints(), "\n"), "")
 
+	f.Get(f.Net.At(2, 8081) + "/v1/top") // it copies the history of the others
 	f.Kill(3)
 	soon(b, "a node has failed", b.first, "#verdict", "three does not answer, so its replicas decide. Restart it or replace it.")
 	b.showsMembers(f, 2)
@@ -132,6 +134,7 @@ func TestStatusPageShowsTheWholeCluster(t *testing.T) {
 	f.Start(1, "--name", "one")
 	f.AwaitAgreement(2, 1, 2)
 	b.showsMembers(f, 1)
+	soon(b, "the restarted node has all refusals", b.table, "#top-buckets tbody", most(callers.Buckets))
 	same(t, "class of the page", seen[string](b, "document.body.className"), "")
 }
 

@@ -26,7 +26,7 @@ routes: {POST /login: [{bad_logins: 0}]}`
 	s.shows("#doubts p", "Not examined: bad_logins and plans or limits that requests bring.")
 	s.enter("search", "203.0.113.7")
 	s.shows("#reason", "Refused: bad_logins blocks it until Thu, Jan 1, 2026, 00:15 UTC, for exceeding the limit.")
-	s.shows("#doubts p", "Only a reset of the bucket lifts its block early. weir why prints that command.", "Not examined, apart from recent refusals: monthly.")
+	s.shows("#doubts p", "Only a reset of the bucket lifts its block early. weir why prints that command.")
 }
 
 func TestStatusPageKnowsCostsFeaturesAndLockouts(t *testing.T) {
@@ -47,6 +47,6 @@ allowances: {log_in: {tries: {kind: lockout, key: account, limit: 1, window: 15m
 	s.enter("search", "account=k&org=a")
 	s.shows("#reason", "Refused: monthly has 5 left; GET /:org costs 10.")
 	s.enter("search", "account=k&org=b")
-	s.shows("#reason", "Not limited now, and not refused in the last ten minutes.")
+	s.shows("#reason", "account k, org=b"+unknown)
 	s.shows("#bars .count", "needs PRO", "0 of 15 (0 %)")
 }

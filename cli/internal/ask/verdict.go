@@ -135,8 +135,8 @@ func (r *reasons) describeOutOfReach() string {
 func (r *reasons) describePenalties() string {
 	const most = 8
 	var lines []string
-	add := func(bucket string, until time.Time, remedy string) {
-		if r.Support {
+	add := func(bucket string, until time.Time, hasCustomer bool, remedy string) {
+		if r.Support && !hasCustomer {
 			remedy = ", ask an admin"
 		}
 		line := printable(fmt.Sprintf("%s blocks it until %s; to lift that%s", bucket, minute(until), remedy)) + "\n"
@@ -146,19 +146,30 @@ func (r *reasons) describePenalties() string {
 	}
 	for _, s := range r.Verdict.Limits {
 		if !s.BlockedUntil.IsZero() {
-			add(s.Bucket, s.BlockedUntil, ": "+string(r.port.withFlags(resetCommand(s.Bucket, s.Key, r.ip))))
+			add(s.Bucket, s.BlockedUntil, namesCustomer(s.Key), ": "+string(r.port.withFlags(resetCommand(s.Bucket, s.Key, r.ip))))
 		}
 	}
 	for _, f := range r.Verdict.Refusals {
 		switch {
 		case f.BlockedUntil.IsZero():
 		case f.Bucket == "":
-			add("The limit in the request", f.BlockedUntil, ", send its check with the action reset")
+			add("The limit in the request", f.BlockedUntil, false, ", send its check with the action reset")
 		default: // a refusal does not say what its key has
-			add(f.Bucket, f.BlockedUntil, ", add what its key lacks to: "+string(r.port.withFlags(r.resetOf(&f))))
+			remedy := ", add what its key lacks to: " + string(r.port.withFlags(r.resetOf(&f)))
+			add(f.Bucket, f.BlockedUntil, f.OfCustomer, remedy)
 		}
 	}
 	return strings.Join(lines, "")
+}
+
+// namesCustomer reports whether the key of a limit has an account or a param, so that the role support may reset it.
+func namesCustomer(key map[string]string) bool {
+	for part := range key {
+		if part != names.Route {
+			return true
+		}
+	}
+	return false
 }
 
 // resetOf returns a reset with all that is known of a refused request.

@@ -178,7 +178,6 @@ func (r *reasons) describe(caller string) string {
 
 // describeBlocks describes the block that ends last.
 func describeBlocks(caller string, blocks []adminapi.CallerBlock) string {
-	last := slices.MaxFunc(blocks, func(a, b adminapi.CallerBlock) int { return a.EndsAt.Compare(b.EndsAt) })
 	var kinds []string
 	for _, b := range blocks {
 		if b.Credential != "" {
@@ -187,7 +186,10 @@ func describeBlocks(caller string, blocks []adminapi.CallerBlock) string {
 	}
 	if 0 < len(kinds) && slices.ContainsFunc(allKinds(), func(kind string) bool { return !slices.Contains(kinds, kind) }) {
 		caller += " (" + strings.Join(kinds, ", ") + ")"
+	} else { // the block of an application may outlast that of the whole account
+		blocks = slices.DeleteFunc(slices.Clone(blocks), func(b adminapi.CallerBlock) bool { return b.Application != "" })
 	}
+	last := slices.MaxFunc(blocks, func(a, b adminapi.CallerBlock) int { return a.EndsAt.Compare(b.EndsAt) })
 	text := caller + " is blocked"
 	if !strings.Contains(caller, last.Network) {
 		text += " with its network " + printable(last.Network)

@@ -78,7 +78,8 @@ func TestActivityCountsDecisions(t *testing.T) {
 		t.Errorf("caller %s", top.Callers[0].Hash)
 	}
 	same(t, "buckets", r.Body[strings.Index(r.Body, `"buckets"`):],
-		`"buckets":[{"bucket":"global","refused":1},{"bucket":"greet/r","refused":1},{"bucket":"plain","refused":1}]}`+"\n")
+		`"buckets":[{"bucket":"global","refused":1},{"bucket":"greet/r","refused":1},{"bucket":"plain","refused":1}],`+
+			`"since":"2026-01-01T00:00:00Z"}`+"\n")
 }
 
 // Each node has the history of the whole cluster, also after another node has died.
@@ -153,6 +154,6 @@ func TestTopNamesAMemberThatDoesNotAnswer(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		n1 := w.Widowed(reported)
 		top := strings.TrimSpace(n1.Send("GET", n1.Admin+"/v1/top", "").Body)
-		same(t, "top", top, `{"seconds":600,"callers":[],"buckets":[],"missing":["n2"]}`)
+		same(t, "top", top, `{"seconds":600,"callers":[],"buckets":[],"since":"2026-01-01T00:00:00Z","missing":["n2"]}`)
 	})
 }

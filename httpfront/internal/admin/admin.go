@@ -121,6 +121,7 @@ func (a *Admin) Endpoints() []server.Endpoint {
 		support(get("/v1/customers", server.RoleAdmin, a.readyGet(a.findCustomers))),
 		support(post("/v1/key-hash", hashKey)),
 		support(post("/v1/why", server.WhenReady(a.Ready, a.why))),
+		support(post("/v1/counts", server.WhenReady(a.Ready, a.readCounts))),
 		post("/v1/inspect", server.WhenReady(a.Ready, a.inspect)),
 		raw("/v1/policy", server.RoleAdmin, a.showPolicy),
 		post("/v1/policy/reload", a.reloadPolicy),

@@ -1,12 +1,37 @@
 package admin
 
 import (
+	"errors"
 	"net/http"
 
 	"weir/httpfront/adminapi"
 	"weir/httpfront/internal/server"
+	"weir/internal/records/history"
+	"weir/limiter"
+	"weir/policy"
 	"weir/policy/fastjson"
 )
+
+// readCounts serves POST /v1/counts. It returns the counts that a refund or a reset would change, and changes nothing.
+func (a *Admin) readCounts(r *server.Request) server.Answer {
+	var req policy.Request
+	if err := fastjson.Decode(r.Body, &req); err != nil {
+		return server.BadRequest(err).Answer()
+	}
+	if !history.Corrects(req.Action) {
+		return badRequest("action", "write refund, reset or charge").Answer()
+	}
+	counts, err := a.Limiter.CountsOf(r.Context, &req, history.Origin{Support: r.IsFromSupport()})
+	switch {
+	case errors.Is(err, history.ErrNoCustomer):
+		return (&server.Problem{Status: http.StatusForbidden, Detail: err.Error()}).Answer()
+	case err != nil:
+		return server.BadRequest(err).Answer()
+	}
+	return answer(struct {
+		Counts []limiter.Count `json:"counts"`
+	}{counts})
+}
 
 // purge serves POST /v1/purge: all nodes drop the counters that a flood of invented keys has left.
 func (a *Admin) purge(r *server.Request) server.Answer {

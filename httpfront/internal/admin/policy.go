@@ -52,6 +52,9 @@ func describeBucket(b *policy.Bucket) adminapi.Bucket {
 	if pace := b.Pace; pace.Burst != pace.Limit {
 		described.Limit, described.Burst, described.Per = pace.Limit, pace.Burst, pace.Window.Seconds()
 	}
+	for _, f := range b.Flags {
+		described.Plans = append(described.Plans, f.Flag)
+	}
 	if b.Cost != "" {
 		described.Counts = "costs." + b.Cost
 	} else if b.CountsCost() {

@@ -386,6 +386,7 @@ func addRefusal(all []customers.Refusal, r customers.Refusal) []customers.Refusa
 	if older.RetryAfter > newer.RetryAfter {
 		newer.RetryAfter = older.RetryAfter
 		newer.BlockedUntil = older.BlockedUntil
+		newer.OfCustomer = older.OfCustomer
 		newer.Oversized = older.Oversized
 	}
 	all[i] = newer

@@ -87,7 +87,7 @@ function returnOf({ kind, limit, ends, unlimited, needs, rule }) {
   if (limit === 0) return "The limit 0 is a ban.";
   if (kind === "slots") return "A slot returns when its request ends.";
   if (!ends) return "";
-  return kind === "period"
+  return kind === "period" || kind === "fixed"
     ? `Returns on ${dateOf(ends)}.`
     : `Returns gradually, all by ${dateOf(Math.ceil(Date.parse(ends) / 60000) * 60000)}.`;
 }
@@ -126,7 +126,7 @@ export function showBars({ limits, incomplete, verdict, overrides }, subject) {
     write(part("doubt"), doubts.filter(Boolean).join(" "));
     mark(node, "class", l.unread || isAssumed || isLow ? "unsure" : refusing.includes(nameOf(l, subject)) && "full");
     fill(node, l.unread || l.needs ? { used: 0, limit: 1 } : l);
-    node.querySelector("button").hidden = Boolean(l.rule || l.estimated) || !canRefund(l) || Object.keys(l.key).length === 0; // an address or everybody
-    node.querySelector("button").onclick = () => offerRefund(l);
+    node.querySelector("button").hidden = !canRefund(l);
+    node.querySelector("button").onclick = () => offerRefund(l, subject);
   });
 }

@@ -3,8 +3,17 @@
 import { $, AccessError, call, login, mark, read, whole, write } from "./shared.js";
 import { InputError } from "./values.js";
 
-// confirmed asks a question in a dialog, which begins with the focus on Cancel.
+let hasLeft = false; // the view of the latest attempt
+
+// A question is about the view in which it arose.
+window.addEventListener("hashchange", () => {
+  hasLeft = true;
+  for (const dialog of document.querySelectorAll("dialog")) dialog.close();
+});
+
+// confirmed asks a question of an attempt in a dialog, which begins with the focus on Cancel.
 export function confirmed(question, verb) {
+  if (hasLeft) return false;
   write($("sure-question"), question);
   write($("sure-yes"), verb);
   $("sure").returnValue = "";
@@ -23,7 +32,7 @@ export function clearErrors() {
   }
 }
 
-function report(text, kind) {
+export function report(text, kind) {
   write($("saved"), text);
   mark($("saved"), "class", kind);
   $("saved").focus();
@@ -58,34 +67,47 @@ function caveats({ storage, unreached, effect }) {
   ].filter(Boolean);
 }
 
-// send sends a change once, reports its outcome, and returns whether it is done. If the node objects to a field for which
-// inputs has an id, send throws an InputError. done is the report, or a function that makes it of the answer.
-export async function send({ method = "POST", path, query = {}, body, inputs = {}, done }) {
-  const url = `${path}?${new URLSearchParams({ ...query, by: $("author").value.trim() })}`;
-  let response;
-  let answer;
+// exchange returns the status and the body of an answer, or neither.
+async function exchange(url, body, method) {
   try {
-    response = await call(url, body && JSON.stringify(body), { method, timeout: 15000 });
-    answer = await response.json();
+    const response = await call(url, body && JSON.stringify(body), { method, timeout: 15000 });
+    return { status: response.status, answer: await response.json() };
   } catch (error) {
-    if (error instanceof AccessError) {
-      login(error.message);
-      report("Nothing changed: the node refused the token.", "broken");
-      return false;
-    }
+    if (!(error instanceof AccessError)) return {};
+    login(error.message);
+    return { status: 401, answer: { detail: "the node refused the token" } };
   }
-  if (!answer || response.status >= 500) {
+}
+
+// send sends a change once, reports its outcome, and returns whether it is done. The block of an account has several bodies.
+// If the node objects to a field for which inputs has an id, send throws an InputError. done is the report, or a function
+// that makes it of the answer. gone is the report if there was nothing to remove.
+export async function send({ method = "POST", path, query = {}, body, bodies = [body], inputs = {}, done, gone }) {
+  const url = `${path}?${new URLSearchParams({ ...query, by: $("author").value.trim() })}`;
+  const answers = [];
+  let last;
+  for (const each of bodies) {
+    last = await exchange(url, each, method);
+    if (last.status !== 200) break;
+    answers.push(last.answer);
+  }
+  const { status, answer } = last;
+  if (!answer || status >= 500) {
     const why = answer?.detail ? ` (${answer.detail})` : "";
     report(`No clear answer${why}. The change may have been made; look at this view before you repeat it.`, "broken");
-  } else if (response.ok) {
-    report([typeof done === "function" ? done(answer) : done, ...caveats(answer)].join(" "), caveats(answer).length > 0 && "refusal");
-  } else {
+  } else if (status !== 200) {
     const id = inputs[answer.field?.split(".")[0]];
-    if (id) throw new InputError(id, sentence(answer.detail));
-    report(`Nothing changed: ${answer.field ? `${answer.field}: ` : ""}${answer.detail}.`, "broken");
+    if (id && !answers.length) throw new InputError(id, sentence(answer.detail));
+    const outcome = answers.length ? `Done for only ${answers.length} of ${bodies.length} credentials` : "Nothing changed";
+    report(`${outcome}: ${answer.field ? `${answer.field}: ` : ""}${answer.detail}.`, "broken");
+  } else if (answers.every((a) => (a.was_set ?? a.was_blocked) === false)) {
+    report(`Nothing changed: ${gone}.`);
+  } else {
+    const doubts = [...new Set(answers.flatMap(caveats))];
+    report([typeof done === "function" ? done(answer) : done, ...doubts].filter(Boolean).join(" "), doubts.length > 0 && "refusal");
   }
   document.dispatchEvent(new Event("customerchange"));
-  return Boolean(answer) && response.ok;
+  return status === 200;
 }
 
 let isBusy = false;
@@ -94,6 +116,7 @@ let isBusy = false;
 export async function attempt(change) {
   if (isBusy) return;
   isBusy = true;
+  hasLeft = false;
   clearErrors();
   write($("saved"), "");
   try {

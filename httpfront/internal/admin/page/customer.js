@@ -4,7 +4,7 @@ import { showBars } from "./bars.js";
 import { resetForm, showForm } from "./form.js";
 import { readPast, showPast } from "./history.js";
 import { showOverrides } from "./overrides.js";
-import { setPrevious } from "./refund.js";
+import { canRefund, setPrevious } from "./refund.js";
 import { showRefusals } from "./refusals.js";
 import { $, children, clock, create, exact, isSupport, list, mark, read, whole, write } from "./shared.js";
 import { hasOnlyParams, isCustomer, labelOf, subjectAt } from "./subjects.js";
@@ -26,11 +26,30 @@ function complete({ limits = [], overrides = [], incomplete = [], not_examined: 
   return { ...answer, verdict, limits, incomplete, unexamined, blocks: [...blocks, ...ofParams], overrides: others };
 }
 
-function notExamined({ unexamined, verdict, limits }) {
+// isUnknown reports whether weir has nothing about a customer or an address.
+function isUnknown({ limits, overrides, blocks, refusals, shadow, missing, incomplete, has_rule_counts: hasRuleCounts }, { previous }) {
+  const namesSomebody = subject.account || subject.params || (subject.ip && !subject.ip.includes("/"));
+  const traces = [overrides, blocks, refusals, shadow ?? [], previous?.usage ?? [], limits.filter((l) => l.used || l.unread)];
+  return Boolean(namesSomebody) && !hasRuleCounts && [...traces, missing, incomplete].every((all) => all.length === 0);
+}
+
+// remedyOf says how to lift the blocks that buckets have started.
+function remedyOf({ verdict }) {
+  const limits = verdict.limits.filter((l) => l.blocked_until);
+  const refusals = verdict.refusals.filter((r) => r.blocked_until);
+  if (!limits.length && !refusals.length) return "";
+  if (!refusals.length && limits.every(canRefund))
+    return `To lift this block early, reset ${list(new Set(limits.map((l) => l.bucket)))} below.`;
+  const needsAdmin = isSupport() && !(limits.every(canRefund) && refusals.every((r) => r.of_customer));
+  return `Only a reset of the bucket lifts its block early. ${needsAdmin ? "Ask an admin" : "weir why prints that command"}.`;
+}
+
+function notExamined({ unexamined, verdict, limits, isUnknown }) {
   const names = unexamined.filter((name) => !verdict.refusals.some((r) => r.bucket === name));
   const lacksRefusals = names.length > 0 && hasOnlyParams(subject);
   const shown = names.length > 6 ? [...names.slice(0, 5), `${whole.format(names.length - 5)} more`] : names;
-  if (verdict.state === "not_limited" && limits.some((l) => l.assumed && l.enforced)) shown.push("plans or limits that requests bring");
+  const assumesPlan = verdict.state === "not_limited" && !isUnknown && limits.some((l) => l.assumed && l.enforced);
+  if (assumesPlan) shown.push("plans or limits that requests bring");
   if (lacksRefusals) return `Not examined: ${list(shown)}.`;
   return shown.length && `Not examined, apart from recent refusals: ${list(shown)}.`;
 }
@@ -41,24 +60,16 @@ function needOfAccount({ need_account: buckets = [] }) {
 }
 
 function notesOf(answer) {
-  const { verdict, limits, omitted, overrides, blocks, refusals, missing, incomplete } = answer;
-  const isPenalized = [...verdict.limits, ...verdict.refusals].some((cause) => cause.blocked_until);
-  const isUnknown =
-    isCustomer(subject) &&
-    !overrides.length &&
-    !blocks.length &&
-    !refusals.length &&
-    !answer.shadow &&
-    limits.every((l) => !l.used && !l.unread);
+  const { verdict, limits, omitted, missing, incomplete } = answer;
+  const isRefused = ["limited", "blocked"].includes(verdict.state); // whatever else weir could examine
   return [
     answer.account && `This caller has the account ${answer.account}.`,
-    isPenalized && `Only a reset of the bucket lifts its block early. ${isSupport() ? "Ask an admin" : "weir why prints that command"}.`,
+    remedyOf(answer),
     missing.length && `${list(missing)} ${missing.length > 1 ? "do" : "does"} not answer, so refusals may be missing.`,
     ...incomplete.map((why) => `Counts may be too low: ${why}.`),
     omitted && `These are the ${limits.length} fullest of ${whole.format(limits.length + omitted)} limits.`,
-    isUnknown && "This view has no count and no override. Check the spelling: Acme is not acme.",
-    notExamined(answer),
-    needOfAccount(answer),
+    !isRefused && notExamined(answer),
+    !isRefused && needOfAccount(answer),
   ].filter(Boolean);
 }
 
@@ -77,6 +88,7 @@ async function load() {
     return;
   }
   const answer = complete(raw);
+  answer.isUnknown = isUnknown(answer, past);
   showRefusals(answer, subject);
   children($("doubts"), notesOf(answer), () => create("p"), write);
   $("limited").hidden = answer.limits.length === 0;

@@ -1,8 +1,8 @@
 // This form adds an override, or blocks a customer.
 
 import { attempt, clearErrors, confirmed, harmOf, send } from "./changes.js";
-import { allBuckets } from "./limits.js";
-import { bucketsOf, consequencesOf, effectOf } from "./overrides.js";
+import { allBuckets, allCredentials } from "./limits.js";
+import { asOf, bucketsOf, consequencesOf, effectOf } from "./overrides.js";
 import { $, children, create, nodeTime, write } from "./shared.js";
 import { isCustomer, labelOf } from "./subjects.js";
 import { dateOf, InputError, parseAmount, parseEnd } from "./values.js";
@@ -94,7 +94,7 @@ function adapt() {
   const perCredential = kind === "block" && subject.account;
   const fields = [...kinds[kind].fields, perCredential && "as", perCredential && $("as").value === "bearer" && "app"];
   for (const id of ["amount", "bucket", "plan", "day", "as", "app"]) $(id).parentElement.hidden = !fields.includes(id);
-  const scope = perCredential ? "It covers one credential of the account. " : subject.ip ? "It covers requests without an account. " : "";
+  const scope = subject.ip ? "It covers requests without an account. " : "";
   write($("kind-hint"), scope + kinds[kind].hint);
   write($("add"), kind === "block" ? "Block…" : "Add the override");
   write($("until-hint"), readEnd());
@@ -130,15 +130,12 @@ export function showForm({ verdict, refusals }, shown) {
     offered.filter((kind) => kind !== "day" || buckets.some((b) => b.period === "month")).map((kind) => [kind, kinds[kind].title]),
   );
   options("bucket", names.length === 1 ? pairs(names) : [["", "Choose…"], ...pairs(names)]);
-  options("as", pairs([...$("credential").options].map((option) => option.value)));
+  options("as", [["", "All: the whole account"], ...pairs(allCredentials())]);
   if (isNew) {
     const refusing = [...verdict.limits, ...refusals].find((cause) => names.includes(cause.bucket));
     $("kind").selectedIndex = 0;
     $("bucket").value = refusing?.bucket ?? $("bucket").options[0].value;
-    $("as").selectedIndex = Math.max(
-      0,
-      [...$("as").options].findIndex((option) => option.value === refusals[0]?.credential),
-    );
+    $("as").value = "";
   }
   adapt();
 }
@@ -151,7 +148,7 @@ async function addOverride() {
   const body = { ...subject, name: `${kind}-${suffix}`, ...terms, ...ending, reason: $("note").value.trim() };
   const done = (answer) => {
     const o = answer.overrides.find(({ name }) => name === body.name) ?? body; // it may have ended already
-    return `${labelOf(body)} has ${effectOf(o)}, ${o.until ? `until ${dateOf(o.until)}` : "with no end"}. ${consequencesOf(answer)}`;
+    return `${labelOf(body)} has ${effectOf(o)}, ${o.until ? `until ${dateOf(o.until)}` : "with no end"}. ${consequencesOf(answer, body)}`.trim();
   };
   const harm = await harmOf(body);
   if (harm && !(await confirmed(`Give ${labelOf(body)} ${effectOf(body)}? ${harm}`, "Add the override"))) return false;
@@ -162,13 +159,15 @@ async function block() {
   const end = parseEnd($("until"), nodeTime());
   if (!end || end - nodeTime() > 30 * 86400) throw new InputError("until", "A block needs an end within 30 days, such as 1h.");
   const { account, ip } = subject;
-  const credential = $("as").value;
-  const application = account && credential === "bearer" ? required($("app"), "Write the application of the token.") : undefined;
-  const target = account ? { caller: { account, credential, application } } : ip ? { caller: { ip } } : subject;
-  const what = `${labelOf(subject)}${account ? ` as ${credential}` : ""} until ${dateOf(end * 1000)}`;
-  const body = { ...target, for: `${end - nodeTime()}s`, reason: $("note").value.trim() };
-  const harm = subject.params ? await harmOf({ ...subject, name: "block", blocked: true, for: body.for }) : "";
-  return (await confirmed(`Block ${what}? ${harm}`.trim(), "Block")) && send({ path: "v1/block", body, inputs, done: `Blocked ${what}.` });
+  const chosen = account && $("as").value;
+  const application = chosen === "bearer" ? $("app").value.trim() : "";
+  const ofAccount = (chosen ? [chosen] : allCredentials()).map((credential) => ({ caller: { account, credential, application } }));
+  const targets = account ? ofAccount : [ip ? { caller: { ip } } : subject];
+  const what = `${labelOf(subject)}${chosen ? asOf({ credential: chosen, application }) : ""} until ${dateOf(end * 1000)}`;
+  const terms = { for: `${end - nodeTime()}s`, reason: $("note").value.trim() };
+  const harm = subject.params ? await harmOf({ ...subject, name: "block", blocked: true, for: terms.for }) : "";
+  if (!(await confirmed(`Block ${what}? ${harm}`.trim(), "Block"))) return false;
+  return send({ path: "v1/block", bodies: targets.map((target) => ({ ...target, ...terms })), inputs, done: `Blocked ${what}.` });
 }
 
 $("change").addEventListener("input", () => {

@@ -3,14 +3,10 @@
 import { nameOf, useOf } from "./bars.js";
 import { allBuckets } from "./limits.js";
 import { $, authorOf, read, rows, whole, write } from "./shared.js";
-import { isCustomer, labelOf } from "./subjects.js";
+import { isCustomer, queryOf } from "./subjects.js";
 import { dateOf } from "./values.js";
 
 const word = (text) => ({ text: text || "–", kind: "word" });
-
-function queryOf({ account, params }) {
-  return account ? { account } : { param: labelOf({ params: Object.fromEntries(Object.entries(params).slice(0, 1)) }) };
-}
 
 // isReported reports whether a reported bucket has the subject in its key.
 function isReported({ account, params = {} }) {

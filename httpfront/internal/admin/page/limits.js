@@ -1,11 +1,12 @@
 // This part of the status page shows what a caller has left, and refunds or resets it.
 
-import { $, AccessError, call, children, create, duration, get, list, login, mark, moment, question, rows, whole, write } from "./shared.js";
+import { $, AccessError, call, children, create, duration, get, list, login, mark, moment, question, read, rows, whole, write } from "./shared.js";
 
 // ---- the form ----
 
 let routes = []; // of the policy in force
 let buckets = new Map(); // its buckets, by name
+let credentials = []; // the built-in ones, and those that it declares
 let policy = ""; // its hash
 
 // learn fetches the routes and buckets of a new policy. The form begins with a route that has a limit.
@@ -17,7 +18,8 @@ export async function learn(hash) {
   policy = hash;
   const names = [...routes.map((r) => r.route), ...buckets.keys()].filter((name) => name !== "global");
   children($("routes"), names, () => create("option"), (option, name) => mark(option, "value", name));
-  options("credential", ["session", "bot", "bearer", "admin_api_key", ...(answer.credentials ?? [])]);
+  credentials = ["session", "bot", "bearer", "admin_api_key", ...(answer.credentials ?? [])];
+  options("credential", credentials);
   if (names.includes($("route").value) || $("ask").contains(document.activeElement)) return;
   $("route").value = routes.find((r) => r.buckets.length)?.route ?? names[0] ?? "";
   compose();
@@ -29,6 +31,7 @@ const suffixes = (words, prefix) => unique(words.filter((word) => word.startsWit
 const counts = (name) => buckets.get(name)?.counts ?? "requests";
 const keyOf = (name) => buckets.get(name)?.key ?? ["caller"];
 export const isBucket = (name) => buckets.has(name);
+export const allCredentials = () => credentials;
 export const allBuckets = () => [...buckets.values()];
 
 // offer shows a field only if it is needed, and then returns its value.
@@ -157,7 +160,7 @@ function usage({ bucket, used, reset_after: rest }) {
   if (used === undefined) return "";
   const { period, zone, hold } = buckets.get(bucket) ?? {};
   const end = moment(new Date(Date.now() + rest * 1000 + 30000).toISOString()); // to the nearest minute
-  return `${bucket}: ${whole.format(used)} ${period ? `used. The period (${period}, ${zone}) ends at ${end}, your time` : hold ? "in progress" : "used"}.`;
+  return `${bucket}: ${whole.format(used)} ${period ? `used. The period (${period}, ${zone}) ends at ${end}` : hold ? "in progress" : "used"}.`;
 }
 
 const notes = ({ degraded, reason, buckets }) => [
@@ -233,9 +236,20 @@ function propose(title, action, fields, names) {
 
 const pastTense = { Refund: "Refunded", Reset: "Reset", Release: "Released", Renew: "Renewed" };
 
+// outcomeOf words a change that is done. A refund returns no more than the counts before it have held.
+function outcomeOf({ title, request }, names, counts) {
+  const asked = request.cost ?? Object.values(request.costs ?? {})[0] ?? 1;
+  const short = request.action === "refund" ? counts.filter((c) => !c.unread && c.used < asked) : [];
+  const full = names.filter((name) => !short.some((c) => c.bucket === name));
+  const [, verb, what] = title.match(/^(\w+) (.*)/);
+  const parts = [full.length && `${what} in ${list(full)}`, ...short.map((c) => `${c.used ? whole.format(c.used) : "nothing"} in ${c.bucket}`)];
+  return `${pastTense[verb]} ${parts.filter(Boolean).join(", and ")} for ${describe(request)}.`;
+}
+
 // change sends a change, once, and returns its outcome.
 async function change({ title, request }) {
   const unsure = `the ${request.action} may not have reached every bucket. Check what is left before you repeat it.`;
+  const { answer: before } = request.action === "refund" ? await read("v1/counts", request) : {};
   try {
     const response = await call(`v1/decide?${new URLSearchParams({ by: $("author").value.trim() })}`, JSON.stringify(request));
     const answer = await response.json();
@@ -244,7 +258,7 @@ async function change({ title, request }) {
     if (answer.degraded) return { text: `Degraded: ${answer.warning ? `${answer.warning}.` : unsure}` };
     if (answer.reason === "concurrency") return { text: "Too late: the hold has no slot any more." };
     if (!answer.buckets.length) return { text: `Nothing changed: the ${request.action} touched no bucket.` };
-    return { text: `${title.replace(/^\w+/, (verb) => pastTense[verb])} in ${list(answer.buckets.map((b) => b.bucket))} for ${describe(request)}.`, done: true };
+    return { text: outcomeOf({ title, request }, answer.buckets.map((b) => b.bucket), before?.counts ?? []), done: true };
   } catch (error) {
     if (!(error instanceof AccessError)) return { text: "No answer: " + unsure };
     login(error.message);

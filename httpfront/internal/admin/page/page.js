@@ -4,9 +4,9 @@
 import { updateCustomer } from "./customer.js";
 import { learn } from "./limits.js";
 import { updateQuotas } from "./quotas.js";
-import "./search.js";
+import { offerKeySearch } from "./search.js";
 import {
-  $, AccessError, children, clock, create, draw, duration, exact, get, list, login, mark, moment, number, percent, read, rows, setNodeTime, tenth, whole, write,
+  $, AccessError, children, clock, create, draw, duration, exact, get, list, login, mark, moment, number, percent, read, rows, setNodeTime, tenth, tick, whole, write,
 } from "./shared.js";
 import { showTop } from "./top.js";
 
@@ -164,7 +164,7 @@ function strips({ activity }) {
   for (let t = Math.ceil((from + edge) / apart) * apart; t <= a.end - edge; t += apart) marks.push(t);
   children($("clock"), marks, () => create("span"), (node, t) => {
     node.style.left = (100 * (t - from)) / (a.end - from) + "%";
-    write(node, apart < 60 ? clock(t, exact) : clock(t));
+    write(node, apart < 60 ? tick(t, exact) : tick(t));
   });
 }
 
@@ -207,7 +207,7 @@ function minutes({ activity: a }) {
   });
   const row = (head, m) => [head, number(m.allowed), number(m.refused), number(m.degraded), duration(m.p99)];
   const sum = (what) => a[what].reduce((x, y) => x + y, 0);
-  rows("minutes", [...all].reverse().map(([minute, m]) => row(clock(minute), m)));
+  rows("minutes", [...all].reverse().map(([minute, m]) => row(tick(minute), m)));
   rows($("minutes").tFoot, [row("All", { allowed: sum("allowed"), refused: sum("refused"), degraded: sum("degraded"), p99: Math.max(...a.p99) || null })]);
 }
 
@@ -306,6 +306,7 @@ function show(data) {
   $("login").hidden = true;
   $("forget").hidden = !sessionStorage.getItem("token");
   setNodeTime(Math.floor(Date.parse(session.time) / 1000));
+  offerKeySearch();
   updateCustomer();
   updateQuotas();
 }

@@ -2,11 +2,13 @@
 
 import { countOf, leftOf, nameOf, needsOf } from "./bars.js";
 import { isBucket, showBucket } from "./limits.js";
-import { $, authorOf, duration, exact, hour, isSupport, list, mark, number, rows, write } from "./shared.js";
-import { hasOnlyParams, labelOf, parseParams, readable } from "./subjects.js";
+import { asOf, joinBlocks } from "./overrides.js";
+import { $, authorOf, duration, exact, hour, isSupport, mark, number, rows, write } from "./shared.js";
+import { decodeParams, hasOnlyParams, labelOf } from "./subjects.js";
 import { dateOf } from "./values.js";
 
-const bucketOf = ({ bucket, params }) => (params ? `${bucket} (${readable(params)})` : bucket || "the limit in the request");
+const bucketOf = ({ bucket, params }) =>
+  params ? `${bucket} (${labelOf({ params: decodeParams(params) })})` : bucket || "the limit in the request";
 
 // cause returns the end of a sentence that begins with "refused".
 function cause(r) {
@@ -28,12 +30,12 @@ function details(r) {
 }
 
 function blocked(blocks) {
-  const last = blocks.reduce((a, b) => (Date.parse(a.ends_at) > Date.parse(b.ends_at) ? a : b));
-  const { ends_at: end, reason } = last;
-  const by = authorOf(last);
-  const as = list(blocks.map((b) => b.credential).filter(Boolean));
-  const what = last.network ? `The network ${last.network} is blocked` : "Blocked";
-  return `${what}${as && ` as ${as}`}${by ? ` by ${by}` : ""} until ${dateOf(end)}${reason ? `: ${reason}` : ""}.`;
+  const [first, ...others] = joinBlocks(blocks);
+  const { ends_at: end, reason, network } = first;
+  const by = authorOf(first);
+  const what = network ? `The network ${network} is blocked` : "Blocked";
+  const more = others.length ? ` ${others.length} more ${others.length === 1 ? "block is" : "blocks are"} below.` : "";
+  return `${what}${asOf(first)}${by ? ` by ${by}` : ""} until ${dateOf(end)}${reason ? `: ${reason}` : ""}.${more}`;
 }
 
 function exhausted(l, subject) {
@@ -66,13 +68,14 @@ function refusedNow({ verdict: { state, limits, refusals }, blocks }, subject) {
   return r ? `One unit passes, but a cost of ${number(r.oversized)} is ${recurs(r)}` : "";
 }
 
-function notRefused({ verdict, refusals: [r], missing, incomplete, unexamined }, subject) {
+function notRefused({ verdict, refusals: [r], missing, incomplete, unexamined, isUnknown }, subject) {
   const last = r && `Last refused at ${hour(r.last)} ${cause(r)} ${details(r)}.`;
   if (r?.reason === "no_identity") return last; // without an address, weir refuses whatever comes
   if (verdict.state === "unsure") return `Unknown: a count could not be read. ${last ?? ""}`.trim();
   const isUnsure = missing.length || incomplete.length;
   if (isUnsure) return `Not limited now, as far as weir knows. ${last ?? ""}`.trim();
   if (r) return `Not limited now. ${last}`;
+  if (isUnknown) return `${labelOf(subject)} has no count, override or recent refusal that weir can find.`;
   const lacksAccount = unexamined.length && hasOnlyParams(subject);
   if (lacksAccount) return `No limit of ${labelOf(subject)} refuses now, or has refused in the last ten minutes.`;
   const isNetwork = subject.ip?.includes("/");
@@ -115,5 +118,5 @@ $("refusals").addEventListener("click", (event) => {
   if (event.target.hash !== "#try") return;
   event.preventDefault(); // the view stays
   const { bucket, params, credential, application } = shown.refusals[event.target.closest("tr").sectionRowIndex];
-  showBucket(bucket, parseParams(params), { account: shown.account, credential, application });
+  showBucket(bucket, decodeParams(params), { account: shown.account, credential, application });
 });

@@ -1,7 +1,7 @@
-// The search field lists what its text may mean, as links.
+// The search field lists what its text may mean, as links. An API key has a field of its own, because it can look like a hash.
 
-import { isBucket } from "./limits.js";
-import { $, AccessError, children, create, get, login, mark, write } from "./shared.js";
+import { allBuckets, isBucket } from "./limits.js";
+import { $, AccessError, children, create, get, login, mark, read, write } from "./shared.js";
 import { labelOf, linkTo, parseParams } from "./subjects.js";
 
 const pause = 200; // milliseconds after a key; a search reads all names
@@ -19,16 +19,20 @@ function subjectOf(typed, known) {
 // meanings returns the subjects that a text may mean, the likeliest first, and whether the first one is certain.
 function meanings(text, { customers, params }) {
   const exact = customers.filter((customer) => valueIn(customer) === text);
+  const hasParams = /^[^=&\s]+=[^=]/.test(text);
+  const isKnown = (name) => name === "account" || params.includes(name);
   const spelt = [
-    /^[^=&\s]+=[^=]/.test(text) && subjectOf(parseParams(text), params),
+    hasParams && subjectOf(parseParams(text, isKnown), params),
     isAddress(text.replace(/\/\d+$/, "")) && { ip: text },
     /^[\da-f]{16}$/.test(text) && { caller_hash: text },
     isBucket(text) && { bucket: text },
   ].filter(Boolean);
-  const guesses = [...params.slice(0, most).map((name) => ({ params: { [name]: text } })), { account: text }];
+  const names = params.filter((name) => name !== "key" || /^[\da-f]{32}$/.test(text)); // anything else may be the key itself
+  const guesses = [...names.slice(0, most).map((name) => ({ params: { [name]: text } })), { account: text }];
   if (params.length > 2) guesses.unshift(guesses.pop()); // among many params, the account is likelier than each
-  const all = [...exact, ...spelt, ...customers, ...guesses, { key: text }];
-  const likely = exact.length + spelt.length || customers.length + guesses.length;
+  const ofRules = hasParams ? [subjectOf(parseParams(text, Boolean), params)] : []; // the node lists only the params of buckets
+  const all = [...exact, ...spelt, ...ofRules, ...customers.slice(0, most), ...guesses, { key: text }];
+  const likely = new Set([...exact, ...spelt, ...ofRules].map(linkTo)).size || customers.length + guesses.length;
   return { subjects: [...new Map(all.map((subject) => [linkTo(subject), subject])).values()], isCertain: likely === 1 };
 }
 
@@ -42,13 +46,18 @@ function close() {
   write($("found-note"), "");
 }
 
+function visit(fragment) {
+  if (fragment === location.hash) window.dispatchEvent(new Event("hashchange"));
+  else location.hash = fragment;
+}
+
 // suggest fills the list. It returns the meanings, unless the text has changed meanwhile.
 async function suggest() {
   clearTimeout(timer);
   const text = $("search").value.trim();
   if (!text) return close();
   const search = ++latest;
-  const known = await get(`v1/customers?${new URLSearchParams({ search: text, limit: most })}`).catch((error) => {
+  const known = await get(`v1/customers?${new URLSearchParams({ search: text, limit: most + 1 })}`).catch((error) => {
     if (error instanceof AccessError) login(error.message);
   });
   if (search !== latest) return;
@@ -64,7 +73,8 @@ async function suggest() {
     write(link, labelOf(subject));
     write(note, named.has(linkTo(subject)) ? "known customer" : "");
   });
-  write($("found-note"), known ? "" : "The node could not search its customers.");
+  const more = known?.customers.length > most ? `More than ${most} customers match. Type more of the name.` : "";
+  write($("found-note"), known ? more : "The node could not search its customers.");
   return known ? found : { ...found, isCertain: false };
 }
 
@@ -74,7 +84,7 @@ $("search").addEventListener("input", () => {
   timer = setTimeout(suggest, pause);
 });
 
-$("find").addEventListener("submit", async (event) => {
+$("find-name").addEventListener("submit", async (event) => {
   event.preventDefault();
   const found = await suggest();
   if (!found) return;
@@ -90,11 +100,10 @@ $("found").addEventListener("click", (event) => {
   event.preventDefault();
   $("search").value = "";
   close();
-  if (link.hash === location.hash) window.dispatchEvent(new Event("hashchange"));
-  else location.hash = link.hash;
+  visit(link.hash);
 });
 
-$("find").addEventListener("keydown", (event) => {
+$("find-name").addEventListener("keydown", (event) => {
   const stops = [$("search"), ...$("found").querySelectorAll("a")];
   if (event.key === "Escape") {
     close();
@@ -106,3 +115,19 @@ $("find").addEventListener("keydown", (event) => {
 });
 
 window.addEventListener("hashchange", close);
+
+// offerKeySearch shows the field for an API key if a bucket counts by one.
+export function offerKeySearch() {
+  $("find-key").hidden = !allBuckets().some((b) => b.key?.includes("params.key"));
+}
+
+// The key goes only into the body of one request. Over plain HTTP a browser cannot compute its hash.
+$("find-key").addEventListener("submit", async (event) => {
+  event.preventDefault();
+  const key = $("api-key").value;
+  $("api-key").value = "";
+  const { answer, problem } = await read("v1/key-hash", { key });
+  write($("api-key-error"), answer ? "" : `No answer: ${problem}`);
+  mark($("api-key"), "aria-invalid", !answer);
+  if (answer) visit(linkTo({ params: { key: answer.hash } }));
+});

@@ -10,11 +10,15 @@ export class AccessError extends Error {}
 // isSupport reports whether the token has the role support.
 export const isSupport = () => document.body.classList.contains("support");
 
+// bytesOf returns a token as a header can carry it. fetch refuses other letters than those of Latin-1, and a node
+// refuses a control character or a very long header before it looks at the token.
+const bytesOf = (token) => String.fromCharCode(...new TextEncoder().encode(token.replace(/\p{Cc}/gu, "?")).slice(0, 4096));
+
 // call sends a request to the node and returns the answer. The timeout is in milliseconds.
 export async function call(path, body, { method = body === undefined ? "GET" : "POST", timeout = 5000 } = {}) {
   const headers = {};
   const token = sessionStorage.getItem("token");
-  if (token) headers.Authorization = "Bearer " + token;
+  if (token) headers.Authorization = "Bearer " + bytesOf(token);
   if (body !== undefined) headers["Content-Type"] = "application/json";
   const response = await fetch(path, {
     method, headers, body,
@@ -113,8 +117,10 @@ export const tenth = new Intl.NumberFormat("en", { maximumFractionDigits: 1 });
 const short = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 4 });
 export const number = (n) => (n >= 1e7 ? short : n >= 100 ? whole : tenth).format(n);
 export const percent = (part, all) => (all > 0 ? ((100 * part) / all).toFixed(1) : "0") + "\u00a0%";
-export const clock = (seconds, parts = { hour: "2-digit", minute: "2-digit" }) =>
-  new Date(seconds * 1000).toLocaleTimeString("en", { ...parts, hourCycle: "h23" });
+// All times of the page are in UTC. tick is for the axis of a chart, which has no room to say so.
+export const tick = (seconds, parts = { hour: "2-digit", minute: "2-digit" }) =>
+  new Date(seconds * 1000).toLocaleTimeString("en", { ...parts, hourCycle: "h23", timeZone: "UTC" });
+export const clock = (seconds, parts) => `${tick(seconds, parts)}\u00a0UTC`;
 export const exact = { hour: "2-digit", minute: "2-digit", second: "2-digit" };
 
 export const hour = (instant, parts) => clock(Date.parse(instant) / 1000, parts);
@@ -122,7 +128,7 @@ export const hour = (instant, parts) => clock(Date.parse(instant) / 1000, parts)
 // moment returns the time of an instant, with the day unless it is near.
 export function moment(instant) {
   const near = Math.abs(Date.parse(instant) - Date.now()) < 12 * 3600 * 1000;
-  return (near ? "" : new Date(instant).toLocaleDateString("en", { day: "numeric", month: "short" }) + ", ") + hour(instant);
+  return (near ? "" : new Date(instant).toLocaleDateString("en", { day: "numeric", month: "short", timeZone: "UTC" }) + ", ") + hour(instant);
 }
 
 export function duration(seconds) {

@@ -4,19 +4,32 @@
 const nouns = { account: "account", ip: "address", caller_hash: "caller", key: "check", bucket: "bucket" };
 const prefix = "params.";
 
-// parseParams reads name=value&name=value. People type values as they are, so a plus stays a plus.
-export const parseParams = (text) => Object.fromEntries(new URLSearchParams(text.replaceAll("+", "%2B")));
+// decodeParams reads the params of a refusal, which have the form of a URL's query.
+export const decodeParams = (query) => Object.fromEntries(new URLSearchParams(query));
 
-// readable writes params, or the parts of a key, so that parseParams reads them.
-export const readable = (params) =>
-  [...new URLSearchParams(params)].map((pair) => pair.join("=").replace(/[%&]/g, encodeURIComponent)).join("&");
+// parseParams reads name=value&name=value. People type values as they are, so an ampersand ends one only before the next name.
+export function parseParams(text, isName) {
+  const pairs = [];
+  for (const part of text.split("&")) {
+    const [, name, value] = part.match(/^([^=\s]+)=(.*)/s) ?? [];
+    if (!pairs.length || (name && isName(name))) pairs.push([name, value]);
+    else pairs.at(-1)[1] += `&${part}`;
+  }
+  return Object.fromEntries(pairs);
+}
+
+// quoted puts a value in quotes if it has a space at one end, which nobody would see.
+const quoted = (value) => (value.trim() === value ? value : `"${value}"`);
 
 export function labelOf({ params = {}, ...subject }) {
   const kind = Object.keys(nouns).find((kind) => subject[kind]);
-  const pairs = Object.entries(params).map((pair) => pair.join("="));
+  const pairs = Object.entries(params).map(([name, value]) => `${name}=${quoted(value)}`);
   const noun = kind === "ip" && subject.ip.includes("/") ? "network" : nouns[kind];
-  return (kind ? [`${noun} ${subject[kind]}`, ...pairs] : pairs).join(", ");
+  return (kind ? [`${noun} ${quoted(subject[kind])}`, ...pairs] : pairs).join(", ");
 }
+
+// queryOf names a customer in the query of a request.
+export const queryOf = ({ account, params }) => (account ? { account } : { param: Object.entries(params)[0].join("=") });
 
 // linkTo returns the URL of a subject's view, such as #params.org=acme.
 export function linkTo({ params = {}, ...subject }) {

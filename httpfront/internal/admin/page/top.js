@@ -2,8 +2,8 @@
 
 import { limitOf } from "./bars.js";
 import { allBuckets } from "./limits.js";
-import { $, authorOf, list, mark, moment, number, percent, read, rows, write } from "./shared.js";
-import { labelOf, linkTo, readable } from "./subjects.js";
+import { $, authorOf, exact, hour, list, mark, moment, number, percent, read, rows, write } from "./shared.js";
+import { decodeParams, labelOf, linkTo } from "./subjects.js";
 
 /** @typedef {{text: string, link?: string, kind?: string, note?: string}} Cell */
 /** @typedef {{ip?: string, route?: string, credential?: string, count: number}} Refusal */
@@ -18,7 +18,7 @@ const reveal = (id, isShown) => mark($(id), "hidden", !isShown);
 /** @type {(subject: Answer) => Cell} */
 const cellOf = (subject) => ({ text: labelOf(subject), link: linkTo(subject) });
 /** @type {(key: Answer) => Cell} */
-const keyOf = ({ params }) => ({ text: readable(params), link: linkTo({ params: Object.fromEntries(new URLSearchParams(params)) }) });
+const keyOf = ({ params }) => cellOf({ params: decodeParams(params) });
 /** @type {(n: number) => string} */
 const refusals = (n) => `${number(n)} ${n === 1 ? "refusal" : "refusals"}`;
 
@@ -181,5 +181,6 @@ export function showTop(data) {
   showCallers();
   showOthers();
   showBlocks(data.blocks);
-  for (const node of document.querySelectorAll(".span")) write(node, `in ${top.seconds / 60} minutes`);
+  const span = top.since ? `since ${hour(top.since, exact)}` : `in ${top.seconds / 60} minutes`;
+  for (const node of document.querySelectorAll(".span")) write(node, span);
 }

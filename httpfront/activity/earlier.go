@@ -1,0 +1,64 @@
+package activity
+
+import "github.com/go-json-experiment/json"
+
+// A node that has just started lacks its own earlier steps, and those of nodes that are gone. The others send it their
+// copies, the latest first. Until it has ten minutes, its lists say where they begin.
+
+// sinceKey is the entry of a request that has [Recorder].since. No node has this name.
+const sinceKey = ""
+
+// earlier has the steps of all nodes from a number on, up to those that the asking node has.
+type earlier struct {
+	From  int64             `json:"from"`
+	Steps map[string][]step `json:"steps"` // by node, without empty ones
+}
+
+// first returns the first step of the lists.
+func (r *Recorder) first() int64 { return max(r.since, r.current-Steps) }
+
+// stepsBefore returns the latest steps before a number that fill about half a reply, or nil if this node has none.
+func (r *Recorder) stepsBefore(number int64) *earlier {
+	if number <= r.first() {
+		return nil
+	}
+	e := &earlier{From: min(number, r.current), Steps: make(map[string][]step)}
+	size := 0
+	add := func(name string, h *history) {
+		if s := h.at(e.From); !s.isEmpty() {
+			text, _ := json.Marshal(s) // if it fails, so does the reply
+			size += len(text)
+			e.Steps[name] = append(e.Steps[name], *s)
+		}
+	}
+	for e.From > r.first() && size < maxReply/2 {
+		e.From--
+		add(r.config.Name, &r.own)
+		for name, p := range r.peers {
+			add(name, &p.history)
+		}
+	}
+	return e
+}
+
+func (r *Recorder) mergeEarlier(e *earlier) {
+	for name, steps := range e.Steps {
+		for _, s := range steps {
+			if name == r.config.Name {
+				r.restoreOwn(s)
+				continue
+			}
+			p := r.peer(name)
+			p.until = max(p.until, s.Number)
+			r.store(&p.history, s)
+		}
+	}
+	r.since = min(r.since, e.From)
+}
+
+// restoreOwn adds a step of this node's previous run.
+func (r *Recorder) restoreOwn(s step) {
+	if s.Number < r.current {
+		r.store(&r.own, s)
+	}
+}
