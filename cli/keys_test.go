@@ -66,7 +66,7 @@ func TestOperatorFindsAndResetsSharedBuckets(t *testing.T) {
 	}
 
 	c.Clock.Advance(activity.Step)
-	const title = "Most refusals in the last 10m, on all nodes"
+	const title = "Most refusals since 2026-01-01 00:00:00 UTC, on all nodes"
 	same(t, "top", run("top", exitOK, title), title+`
 
 BUCKET  REFUSED

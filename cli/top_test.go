@@ -74,14 +74,14 @@ func TestTopSaysWhoseRefusalsMayBeMissing(t *testing.T) {
 func TestTopShowsRefusals(t *testing.T) {
 	t.Parallel()
 	c, admin := start(t)
-	expect(t, exitOK, "No request was refused in the last 10m, not counting the last 5 seconds or /v1/check\n", "", admin("top")...)
+	expect(t, exitOK, "No request was refused since 2026-01-01 00:00:00 UTC, not counting the last 5 seconds or /v1/check\n", "", admin("top")...)
 	c.DecideMany(61, guildEmojis)
 	if status, _, says := command(admin("block", "--account", "1001", "--for", "1h")...); status != exitOK {
 		t.Fatal(says)
 	}
 	c.Decide(guildEmojis)
 	c.Clock.Advance(activity.Step)
-	expect(t, exitOK, `Most refusals in the last 10m, on all nodes
+	expect(t, exitOK, `Most refusals since 2026-01-01 00:00:00 UTC, on all nodes
 
 BUCKET                       REFUSED
 guild:emojis:list::guild_id        1
@@ -143,7 +143,7 @@ func (c withCustomers) findsTheBusiest() {
 	c.DecideMany(576, `{"route":"GET /a","caller":{"ip":"203.0.113.7"}}`)
 	c.DecideMany(192, `{"route":"GET /a","caller":{"ip":"203.0.113.8","account":"zoe\u001b"}}`) // at the other node
 	c.Clock.Advance(5 * time.Second)
-	same(c.T, "the busiest", squeezed(c.run("top --busiest")), `0 Most requests in the last 10m, on all nodes, estimated from a sample of 1 in 64
+	same(c.T, "the busiest", squeezed(c.run("top --busiest")), `0 Most requests since 2026-01-01 00:00:00 UTC, on all nodes, estimated from a sample of 1 in 64
 
 NETWORK REQUESTS SHARE WITHOUT ACCOUNT
 203.0.113.0/24 768 100.0% 576

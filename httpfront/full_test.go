@@ -14,6 +14,7 @@ func ofAddress(last int) string {
 // Each caller has two buckets, so there is no room for the ninth caller.
 func TestFullOfLiveBuckets(t *testing.T) {
 	const fresh = `{"allowed":true,"headers":{},"effects":[],"degraded":false,"buckets":[` + callerBuckets + `]}`
+	const unestimated = "weir_full_total{policy=\"estimate\"} 0\n"
 	admitted := strings.Replace(fresh, `"degraded":false`, `"degraded":true`, 1)
 	noRoom := strings.Replace(denied, `"unreachable"`, `"full"`, 1)
 	refused := strings.Replace(noRoom, `"buckets":[]`,
@@ -25,8 +26,8 @@ func TestFullOfLiveBuckets(t *testing.T) {
 		{"admit", admitted, `{"allowed":true,"headers":{},"effects":[],"degraded":true,"buckets":[` +
 			`{"bucket":"global","allowed":true,"limit":50,"remaining":50,"retry_after":0,"reset_after":0},` +
 			`{"bucket":"plain","allowed":true,"limit":2,"remaining":2,"retry_after":0,"reset_after":0}]}`,
-			"weir_full_total{policy=\"admit\"} 20\nweir_full_total{policy=\"refuse\"} 0\n"},
-		{"refuse", refused, looked, "weir_full_total{policy=\"admit\"} 0\nweir_full_total{policy=\"refuse\"} 22\n"},
+			"weir_full_total{policy=\"admit\"} 20\n" + unestimated + "weir_full_total{policy=\"refuse\"} 0\n"},
+		{"refuse", refused, looked, "weir_full_total{policy=\"admit\"} 0\n" + unestimated + "weir_full_total{policy=\"refuse\"} 22\n"},
 	} {
 		t.Run(c.onFull, func(t *testing.T) {
 			n := start(t, smallRoom(c.onFull, 16))

@@ -24,7 +24,7 @@ func (t *Top) showBusiest(stdout io.Writer) error {
 func (t *top) describeBusiest() string {
 	var b strings.Builder
 	busiest := t.Busiest
-	fmt.Fprintf(&b, "Most requests in the last %s, on all nodes, estimated from a sample of 1 in %d\n", wait(float64(t.Seconds)), busiest.Sample)
+	fmt.Fprintf(&b, "Most requests %s, on all nodes, estimated from a sample of 1 in %d\n", t.span(), busiest.Sample)
 	b.WriteString(describeSilent(busiest.Missing))
 	if busiest.Requests == 0 {
 		return b.String() + "The sample is empty. It lacks the last 5 seconds, checks, operations and Envoy's descriptors\n"

@@ -55,6 +55,14 @@ type top struct {
 	addresses map[string]string // the text that follows each caller's name, by hash
 }
 
+// span returns the time that the lists cover. It is shorter after a start of all nodes.
+func (t *top) span() string {
+	if t.Since.IsZero() {
+		return "in the last " + wait(float64(t.Seconds))
+	}
+	return "since " + t.Since.Local().Format(withSeconds)
+}
+
 func (t *top) describe() string {
 	var b strings.Builder
 	var rows [][]string
@@ -68,9 +76,9 @@ func (t *top) describe() string {
 		rows = nil
 	}
 	if len(t.Callers)+len(t.Buckets)+len(t.Keys) == 0 {
-		fmt.Fprintf(&b, "No request was refused in the last %s, not counting the last 5 seconds or /v1/check\n", wait(float64(t.Seconds)))
+		fmt.Fprintf(&b, "No request was refused %s, not counting the last 5 seconds or /v1/check\n", t.span())
 	} else {
-		fmt.Fprintf(&b, "Most refusals in the last %s, on all nodes\n", wait(float64(t.Seconds)))
+		fmt.Fprintf(&b, "Most refusals %s, on all nodes\n", t.span())
 	}
 	b.WriteString(describeSilent(t.Missing))
 	for _, bucket := range t.Buckets {

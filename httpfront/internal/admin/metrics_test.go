@@ -84,6 +84,8 @@ weir_degraded_total{reason="timeout"} 0
 weir_degraded_total{reason="unavailable"} 0
 weir_dropped_counters_total{reason="full"} 0
 weir_dropped_counters_total{reason="purge"} 0
+weir_estimate_bytes 0
+weir_estimate_wrong_ratio 0
 weir_fault{kind="absent"} 0
 weir_fault{kind="alone"} 0
 weir_fault{kind="certificate"} 0
@@ -102,6 +104,7 @@ weir_fault{kind="snapshot"} 0
 weir_fault{kind="unheld"} 0
 weir_fault{kind="webhook"} 0
 weir_full_total{policy="admit"} 0
+weir_full_total{policy="estimate"} 0
 weir_full_total{policy="refuse"} 0
 weir_handoff_keys_total 0
 weir_handoff_partitions{state="given"} 0
