@@ -94,7 +94,8 @@ func TestFullNodeThatMissesNoMemberAdvisesAPurge(t *testing.T) {
 	board := startWithCounts(t, 1).Nodes[0].Cluster().Faults()
 	nodetest.Eventually(t, "the node drops counts", func() bool { return strings.Contains(board.Text(faults.Full), "so it drops") })
 	_, advice, _ := strings.Cut(board.Text(faults.Full), " so far. ")
-	same(t, "advice", advice, "After a flood of invented keys, run weir purge; otherwise add memory, or a node unless there is a primary")
+	same(t, "advice", advice, "After a flood of invented keys, run weir purge; otherwise add memory, or a node unless there is a primary. "+
+		"It also estimates the counts of keys that had no room, and wrongly refuses under 1 % of new keys")
 }
 
 func TestStatusWarnsBeforeNamesAreFull(t *testing.T) {
