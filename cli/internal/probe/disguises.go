@@ -14,6 +14,8 @@ import (
 type disguise struct {
 	name  string
 	apply func(serial int) request // another serial gives another forged value
+
+	otherwise *disguise // a variant, which is tried if this one is refused
 }
 
 // A family has disguises with a common remedy.
@@ -35,36 +37,19 @@ func familiesOf(r request) []family {
 }
 
 func fixed(name string, r request) disguise {
-	return disguise{name, func(int) request { return r }}
+	return disguise{name: name, apply: func(int) request { return r }}
 }
 
 // forge returns a disguise for each header.
 func forge(r request, value func(serial int) string, headers ...string) (list []disguise) {
 	for _, name := range headers {
-		list = append(list, disguise{"a new " + name, func(serial int) request { return r.withHeader(name, value(serial)) }})
+		apply := func(serial int) request { return r.withHeader(name, value(serial)) }
+		list = append(list, disguise{name: "a new " + name, apply: apply})
 	}
 	return list
 }
 
-// forgedAddress is in the range for benchmarks, so it spends no visitor's limit. The next serial has another /24.
-func forgedAddress(serial int) string {
-	return fmt.Sprintf("198.%d.%d.%d", 18+serial/256%2, serial%256, 1+serial/512%254)
-}
-
 func forgedName(serial int) string { return fmt.Sprint("weir-probe-", serial) }
-
-func addresses(r request) family {
-	// Addresses that the user gives stand for those of a proxy, so they stay at the end.
-	prepend := func(header, prefix string) []disguise {
-		return forge(r, func(serial int) string {
-			return strings.Join(append([]string{prefix + forgedAddress(serial)}, r.header.Values(header)...), ", ")
-		}, header)
-	}
-	list := append(prepend("X-Forwarded-For", ""), prepend("Forwarded", "for=")...)
-	list = append(list, forge(r, forgedAddress, "X-Real-IP", "X-Client-IP", "Client-IP", "True-Client-IP", "CF-Connecting-IP",
-		"Fastly-Client-IP", "Fly-Client-IP", "X-Cluster-Client-IP", "X-Envoy-External-Address", "X-Original-Forwarded-For")...)
-	return family{disguises: list, remedy: "Count only the address that your own proxy appends. If you do, probe through that proxy"}
-}
 
 func identities(r request) family {
 	list := forge(r, forgedName, "X-Weir-Account", "X-Weir-Credential", "X-Weir-Application")
@@ -90,7 +75,8 @@ func forwardedPaths(r request) family {
 
 func queries(r request) family {
 	apply := func(serial int) request { return r.withQuery(forgedName(serial) + "=1") }
-	return family{disguises: []disguise{{"a new query", apply}}, remedy: "Leave the query out when you choose the limit and its key"}
+	list := []disguise{{name: "a new query", apply: apply}}
+	return family{disguises: list, remedy: "Leave the query out when you choose the limit and its key"}
 }
 
 // spellings changes the text of the last segment only. The control shows whether that is a parameter, whose other

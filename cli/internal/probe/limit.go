@@ -130,6 +130,7 @@ func (p *prober) reportRefusal() {
 	if p.Expect > 0 && p.Window == 0 {
 		p.report.skip("whether more than --expect requests are served in a window; give --window")
 	}
+	p.reportOtherWindow()
 	// Once a full limit is spent, no unit returns sooner than a leaky bucket's first. The header may be rounded down.
 	seconds, err := strconv.Atoi(p.refusal.header.Get("Retry-After"))
 	returnsAfter := p.elapsed() + time.Duration(seconds+1)*time.Second

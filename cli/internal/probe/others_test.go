@@ -122,7 +122,7 @@ func TestFindsAWindowThatIsTooShort(t *testing.T) {
 	o := Options{Expect: 5, Window: quarterHour}
 	report := fixedWindow{limit: 5, window: 900 * time.Millisecond}.probe(t, o)
 	same(t, report.Verdict, Unsure)
-	contains(t, report, "in all, 9 undisguised requests were served")
+	contains(t, report, "in all, 10 undisguised requests were served")
 	contains(t, report, "Retry-After: 0 "+misfit)
 
 	report = fixedWindow{limit: 5, window: 15 * time.Second}.probe(t, o)

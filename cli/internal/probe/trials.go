@@ -120,6 +120,11 @@ func (p *prober) tryFamily(ctx context.Context, f family) (useless int, err erro
 	}
 	for _, d := range f.disguises {
 		o, err := p.runTrials(ctx, d, trials)
+		isRefused := err == nil && o.failure == nil && o.served < 2 // once may be luck
+		if isRefused && d.otherwise != nil {
+			d = *d.otherwise
+			o, err = p.runTrials(ctx, d, trials)
+		}
 		switch {
 		case err != nil:
 			return 0, err
