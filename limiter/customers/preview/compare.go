@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"weir/internal/english"
+	"weir/internal/pathindex"
 	"weir/internal/records"
 	"weir/internal/records/override"
 	"weir/limiter/engine"
@@ -26,7 +27,8 @@ type comparison struct {
 	buckets          map[string]*totals
 	lockedOut, freed headcount
 	examples         [ranks][]example
-	continues        map[*policy.Bucket]bool // whether the next world keeps a bucket's counts
+	continues        map[*policy.Bucket]bool     // whether the next world keeps a bucket's counts
+	paths            map[string]*pathindex.Index // of the present routes, by the prefix before them
 	unread           int
 	searched         bool // weir could have found a count of the customer
 	seen             bool // it has
@@ -55,6 +57,7 @@ type example struct {
 
 func (v *Previewer) newComparison(r *engine.Reader) *comparison {
 	c := &comparison{reader: v.newReader(r), buckets: make(map[string]*totals), continues: make(map[*policy.Bucket]bool)}
+	c.paths = make(map[string]*pathindex.Index)
 	c.WithPenalties = true
 	return c
 }

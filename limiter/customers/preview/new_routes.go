@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"weir/internal/pathindex"
 	"weir/policy"
 )
 
@@ -92,13 +93,11 @@ func (c *comparison) formerRoutes(r *policy.Route) (former []*policy.Route) {
 		}
 	}
 	try(r.Method, sharedPath(r.Path, r.Path))
-	strip := c.world.policy.StripPrefixes
-	for _, prefix := range append([]string{"", strings.Join(strip, "")}, strip...) {
+	for _, prefix := range c.prefixes() {
 		if c.Err() != nil {
 			return nil
 		}
-		prefix = strings.ReplaceAll(prefix, policy.AnyVersion, ":version")
-		for _, other := range c.world.policy.Routes {
+		for _, other := range c.routesNear(r, prefix) {
 			for _, path := range []string{sharedPath(prefix+r.Path, other.Path), sharedPath(r.Path, prefix+other.Path)} {
 				try(r.Method, path)
 				try(other.Method, path)
@@ -106,6 +105,53 @@ func (c *comparison) formerRoutes(r *policy.Route) (former []*policy.Route) {
 		}
 	}
 	return former
+}
+
+// versionParam stands for policy.AnyVersion in a path.
+const versionParam = ":version_of_prefix"
+
+var versionSegment = regexp.MustCompile(`(?i)^v\d+$`)
+
+// patternOf gives all versions one spelling, so that the version of a prefix meets them, but no other literal.
+func patternOf(path string) pathindex.Pattern {
+	p := pathindex.OfRoute(strings.ReplaceAll(path, versionParam, anyValue))
+	for i, segment := range p.Segments {
+		if versionSegment.MatchString(segment) {
+			p.Segments[i] = anyValue
+		}
+	}
+	return p
+}
+
+// prefixes returns what the policy in force may strip from a path, as in a route.
+func (c *comparison) prefixes() (prefixes []string) {
+	strip := c.world.policy.StripPrefixes
+	for _, prefix := range append([]string{"", strings.Join(strip, "")}, strip...) {
+		prefixes = append(prefixes, strings.ReplaceAll(prefix, policy.AnyVersion, versionParam))
+	}
+	return prefixes
+}
+
+// routesNear returns the present routes that may share a path with a new one, if either follows the prefix.
+func (c *comparison) routesNear(r *policy.Route, prefix string) (routes []*policy.Route) {
+	numbers := c.routesAfter("").Candidates(patternOf(prefix + r.Path))
+	numbers = append(numbers, c.routesAfter(prefix).Candidates(patternOf(r.Path))...)
+	slices.Sort(numbers)
+	for _, i := range slices.Compact(numbers) {
+		routes = append(routes, c.world.policy.Routes[i])
+	}
+	return routes
+}
+
+// routesAfter returns an index of the present routes, each after the prefix.
+func (c *comparison) routesAfter(prefix string) *pathindex.Index {
+	if c.paths[prefix] == nil {
+		c.paths[prefix] = new(pathindex.Index)
+		for i, r := range c.world.policy.Routes {
+			c.paths[prefix].Add(i, patternOf(prefix+r.Path))
+		}
+	}
+	return c.paths[prefix]
 }
 
 // anyValue stands for the value of a param. It is also a version, and no route is likely to have it as a literal.

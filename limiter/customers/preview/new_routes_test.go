@@ -1,6 +1,7 @@
 package preview_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -37,4 +38,27 @@ routes:
 			same(t, route, strings.ReplaceAll(lines, name, ""), want)
 		}
 	})
+}
+
+// Each comparison of two routes allocates, so allocations count the work.
+func TestPreviewOfMovedRoutesGrowsWithTheirNumberNotWithItsSquare(t *testing.T) {
+	rules := func(route string, n int) string {
+		text := "  all: {limit: 9, window: 1m}\nroutes:\n  '*': [all]\n"
+		for i := range n {
+			text += fmt.Sprintf("  GET "+route+": [all]\n", i)
+		}
+		return text
+	}
+	for before, after := range map[string]string{"/shop/old%d/:id": "/shop/new%d/:id", "/:org/things%d": "/:org/all/things%d/*"} {
+		work := func(n int) (allocations float64) {
+			limitertest.WithBuckets(t, rules(before, n), func(t *testing.T, s *limitertest.Nodes) {
+				next := rules(after, n)
+				allocations = testing.AllocsPerRun(1, func() { previewPolicy(s, next) })
+			})
+			return allocations
+		}
+		if growth := work(400) / work(100); growth > 6 {
+			t.Errorf("%s: four times as many routes need %.0f times the work", after, growth)
+		}
+	}
 }
