@@ -13,7 +13,7 @@ import (
 
 // Flags are those of weir policy check that compare the policy with an API.
 type Flags struct {
-	OpenAPI string `name:"openapi" help:"Also list the routes that match no operation of this API, and exit with 1 if there are any. OpenAPI 3 or Swagger 2, in JSON or YAML, up to 32 MiB." placeholder:"FILE"`
+	OpenAPI string `name:"openapi" help:"Also list the routes that match no operation of this API, and exit with 1 if there are any. OpenAPI 3 or Swagger 2, in JSON or YAML, up to 32 MiB and about 2 million values." placeholder:"FILE"`
 
 	BasePath []string `help:"With --openapi: the prefix of the operations' paths in the requests that nodes see, or / for none. It replaces those of the document's servers. Repeatable." placeholder:"PATH" sep:"none"`
 	Ignore   []string `help:"With --openapi: a route that needs no operation, such as 'OPTIONS /*' or a WebSocket's. Repeatable." placeholder:"ROUTE" sep:"none"`

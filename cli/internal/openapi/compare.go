@@ -13,10 +13,20 @@ type Options struct {
 	Ignored   []string // the names of routes that need no operation
 }
 
+// maxSearches is for how many misses Compare looks through all operations. Later ones get a hint only for a typo.
+const maxSearches = 100
+
 // Compare matches each operation as a node matches the path of a request.
 func (d *Document) Compare(p *policy.Policy, options Options) *Report {
 	c := newComparison(d, p, options.BasePaths)
 	r := &Report{operations: len(d.operations), hasFallback: p.Fallback != nil, gaps: slices.Compact(slices.Clone(d.gaps))}
+	r.neglected = c.neglectedServers()
+	if d.relative != "" && !c.knowsBase {
+		r.gaps = append(r.gaps, "the server "+d.relative+", whose prefix depends on the document's URL (--base-path)")
+	}
+	if d.unresolved != "" {
+		r.gaps = append(r.gaps, fmt.Sprintf("whether parameters span segments, behind references such as %.200s", d.unresolved))
+	}
 	for i := range c.operations {
 		o := &c.operations[i]
 		switch {
@@ -31,12 +41,18 @@ func (d *Document) Compare(p *policy.Policy, options Options) *Report {
 		if slices.Contains(options.Ignored, route.Name) || c.isCertain(route) {
 			continue
 		}
-		nearest, isTypo := c.index.nearest(route)
+		nearest, isTypo := c.index.similar(route)
 		if doubt := c.doubt(route, nearest, isTypo); doubt != "" {
 			r.gaps = append(r.gaps, "the route "+route.Name+", "+doubt)
 			continue
 		}
-		m := miss{route: route.Name, nearest: nearest.String()}
+		if nearest == nil && len(r.misses) < maxSearches {
+			nearest = c.index.nearest(route)
+		}
+		m := miss{route: route.Name}
+		if nearest != nil {
+			m.nearest = nearest.String()
+		}
 		if o := c.withoutBase.reaching[route]; o != nil {
 			m.nearest = o.String()
 			m.prefixes = append([]string{o.bases[0]}, p.StripPrefixes...)
@@ -55,7 +71,7 @@ type comparison struct {
 	index      *index
 
 	withBase, withoutBase, withVersion matches
-	fixed, spanning, unread            []target // in every reading that is possible
+	fixed, spanning, unread            *targetSet // in every reading that is possible
 }
 
 func newComparison(d *Document, p *policy.Policy, basePaths []string) *comparison {
@@ -65,15 +81,19 @@ func newComparison(d *Document, p *policy.Policy, basePaths []string) *compariso
 	c.withBase = match(p, known)
 	c.withoutBase = match(p, bareTargetsOf(c.operations))
 	c.withVersion = match(p, withVersion(known))
+	var fixed, spanning []target
 	for _, t := range possible {
 		if spans(t.path) {
-			c.spanning = append(c.spanning, t)
+			spanning = append(spanning, t)
 		} else {
-			c.fixed = append(c.fixed, t)
+			fixed = append(fixed, t)
 		}
 	}
-	c.unread = c.readings(rebase(d.unread, basePaths))
-	c.index = newIndex(slices.Concat(known, c.unread), p.StripPrefixes)
+	unread := c.readings(rebase(d.unread, basePaths))
+	c.fixed = newTargetSet(fixed, p.StripPrefixes)
+	c.spanning = newTargetSet(spanning, p.StripPrefixes)
+	c.unread = newTargetSet(unread, p.StripPrefixes)
+	c.index = newIndex(slices.Concat(known, unread), p.StripPrefixes)
 	return c
 }
 

@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"maps"
 	"regexp"
+	"unicode/utf8"
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 	"go.yaml.in/yaml/v3"
 
+	"weir/internal/english"
 	"weir/internal/yamlsyntax"
 )
 
@@ -28,6 +30,10 @@ var versionDirective = regexp.MustCompile(`^((?:\s|[#%].*\n)*)%YAML`)
 
 // decode returns the value of a text in JSON or YAML.
 func decode(text []byte) (value any, err error) {
+	if estimateValues(text) > maxValues {
+		const text = "the document has more than about %s values; leave out the schemas of bodies, and the examples"
+		return nil, fmt.Errorf(text, english.Number(maxValues))
+	}
 	if isJSON(text) {
 		err := json.Unmarshal(text, &value, jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 		if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
@@ -50,6 +56,24 @@ func decode(text []byte) (value any, err error) {
 		return nil, errors.New("its merge keys (<<) copy more than a million fields")
 	}
 	return value, nil
+}
+
+// estimateValues counts the marks that can begin a value, or a key with its value. Package yaml has no limit of its own, and
+// builds its whole tree at once.
+func estimateValues(text []byte) (n int) {
+	isYAML := !isJSON(text)
+	for i, c := range text {
+		switch c {
+		case ',', '[', '{':
+			n++
+		case ':', '-', '?', '#': // a comment takes memory, too
+			isInWord := i+1 < len(text) && text[i+1] > ' ' && text[i+1] < utf8.RuneSelf
+			if isYAML && !isInWord {
+				n++
+			}
+		}
+	}
+	return n
 }
 
 func isJSON(text []byte) bool {

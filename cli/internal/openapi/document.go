@@ -18,10 +18,12 @@ import (
 )
 
 const (
-	maxSize       = 32 << 20 // bytes of a document
+	maxSize       = 32 << 20  // bytes of a document
+	maxValues     = 2_000_000 // each takes up to 500 bytes of memory
 	maxOperations = 100_000
-	maxPath       = 2048 // bytes of a path, a reference or a server's URL
-	maxReferences = 8    // that lead from one to the next
+	maxSegments   = 2_000_000 // of all operations on all their servers
+	maxPath       = 2048      // bytes of a path, a reference or a server's URL
+	maxReferences = 8         // that lead from one to the next
 )
 
 // Places with operations that are not read.
@@ -42,6 +44,8 @@ type Document struct {
 	operations []operation
 	unread     []operation // paths whose methods are unknown
 	gaps       []string    // what was not examined, and why
+	relative   string      // the first server whose URL continues that of the document
+	unresolved string      // the first reference that may hide the pattern of a parameter
 }
 
 type operation struct {
@@ -96,14 +100,27 @@ func parse(text []byte) (*Document, error) {
 	}
 	for _, path := range slices.Sorted(maps.Keys(as[object](root[azurePaths]))) {
 		if isPath(path) {
-			d.addUnread(spellOut(root, path), bases, azurePaths)
+			d.addUnread(d.spellOut(root, path), bases, azurePaths)
 		}
+	}
+	if segmentsIn(d.operations)+segmentsIn(d.unread) > maxSegments {
+		const text = "the paths of all operations on all servers have more than %s segments; leave out some servers"
+		return nil, fmt.Errorf(text, english.Number(maxSegments))
 	}
 	hasExtension := slices.ContainsFunc(d.unread, func(o operation) bool { return o.hidden != behindReference })
 	if len(d.operations) == 0 && !hasExtension {
 		return nil, errors.New("the document has no operations under paths; if it refers to other files, bundle them into one")
 	}
 	return d, nil
+}
+
+func segmentsIn(operations []operation) (n int) {
+	for _, o := range operations {
+		for _, base := range o.bases {
+			n += strings.Count(base, "/") + strings.Count(o.path, "/")
+		}
+	}
+	return n
 }
 
 // majorOf returns the first number of a version.
@@ -127,15 +144,16 @@ func (d *Document) addPath(root object, path string, value any, bases []string) 
 	item, unresolved := resolve(root, as[object](value))
 	bases = d.basesOf(item, bases)
 	if unresolved != "" {
-		d.unread = append(d.unread, operation{policy.AnyMethod, spellOut(root, path, item), bases, behindReference})
+		d.unread = append(d.unread, operation{policy.AnyMethod, d.spellOut(root, path, item), bases, behindReference})
 		d.gaps = append(d.gaps, fmt.Sprintf("%s, which refers to %.200s", path, unresolved))
 	}
 	if _, ok := item[amazonAnyMethod]; ok {
-		d.addUnread(spellOut(root, path, item), bases, amazonAnyMethod)
+		d.addUnread(d.spellOut(root, path, item), bases, amazonAnyMethod)
 	}
 	add := func(method string, value any) {
 		fields := as[object](value)
-		d.operations = append(d.operations, operation{method: strings.ToUpper(method), path: spellOut(root, path, item, fields), bases: d.basesOf(fields, bases)})
+		o := operation{method: strings.ToUpper(method), path: d.spellOut(root, path, item, fields), bases: d.basesOf(fields, bases)}
+		d.operations = append(d.operations, o)
 	}
 	for _, method := range methods {
 		if value, ok := item[method]; ok {

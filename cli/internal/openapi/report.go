@@ -13,6 +13,7 @@ type Report struct {
 	operations  int
 	unrouted    []string // operations without a route of their own
 	hasFallback bool
+	neglected   []neglected
 	misses      []miss
 	gaps        []string // what was not examined, and why
 }
@@ -20,7 +21,7 @@ type Report struct {
 // miss is a route that matches no operation.
 type miss struct {
 	route    string
-	nearest  string
+	nearest  string   // may be empty
 	prefixes []string // the strip_prefixes with which the nearest operation would match; may be empty
 }
 
@@ -40,6 +41,7 @@ func (r *Report) String() string {
 	if more := len(r.unrouted) - examples; more > 0 {
 		fmt.Fprintf(&b, "  and %s more\n", english.Number(int64(more)))
 	}
+	writeNeglected(&b, r.neglected)
 	if len(r.gaps) > 0 {
 		b.WriteString("Not examined:\n")
 		writeList(&b, r.gaps)
@@ -47,7 +49,10 @@ func (r *Report) String() string {
 	fmt.Fprintf(&b, "Routes that match no operation: %s\n", english.Number(int64(len(r.misses))))
 	var lines []string
 	for _, m := range r.misses {
-		line := m.route + "; the nearest is " + m.nearest
+		line := m.route
+		if m.nearest != "" {
+			line += "; the nearest is " + m.nearest
+		}
 		if len(m.prefixes) > 0 { // the whole list, because it replaces the default
 			line += ", so set strip_prefixes: [" + strings.Join(m.prefixes, ", ") + "]"
 		} else if strings.HasPrefix(m.route, "OPTIONS ") {
@@ -57,6 +62,22 @@ func (r *Report) String() string {
 	}
 	writeList(&b, lines)
 	return b.String()
+}
+
+func writeNeglected(b *strings.Builder, servers []neglected) {
+	if len(servers) > 0 {
+		b.WriteString("Operations that have their route only on another server (--base-path chooses the servers):\n")
+	}
+	for _, s := range servers {
+		line := "with the prefix " + s.base + ": " + s.first
+		if s.base == "" {
+			line = "without a prefix: " + s.first
+		}
+		if s.more > 0 {
+			line += " and " + english.Number(int64(s.more)) + " more"
+		}
+		writeList(b, []string{line})
+	}
 }
 
 // writeList indents lines, and quotes those that could command a terminal.

@@ -1,6 +1,7 @@
 package openapi
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -25,6 +26,9 @@ func (d *Document) basesOf(owner object, inherited []string) (bases []string) {
 		}
 	}
 	for _, url := range urls {
+		if isRelative(url) {
+			d.relative = cmp.Or(d.relative, url)
+		}
 		if base := pathOf(url); !slices.Contains(bases, base) {
 			bases = append(bases, base)
 		}
@@ -42,11 +46,13 @@ func urlsOf(server object) []string {
 	for _, name := range placeholder.FindAllString(template, 8) {
 		variable := as[object](as[object](server["variables"])[strings.Trim(name, "{}")])
 		choices := as[[]any](variable["enum"])
-		if !strings.Contains(pathOf(template), name) { // the host does not matter
+		choices = choices[:min(len(choices), maxServers)]
+		bringsPath := slices.ContainsFunc(choices, func(choice any) bool { return strings.Contains(clip(as[string](choice)), "/") })
+		if !bringsPath && !strings.Contains(pathOf(template), name) { // the host does not matter
 			choices = nil
 		}
 		var filled []string
-		for _, value := range slices.Concat([]any{variable["default"]}, choices[:min(len(choices), maxServers)]) {
+		for _, value := range slices.Concat([]any{variable["default"]}, choices) {
 			text, ok := value.(string)
 			for i := 0; ok && i < len(urls) && len(filled) <= maxServers; i++ {
 				filled = append(filled, strings.Replace(urls[i], name, clip(text), 1))
@@ -76,6 +82,12 @@ func rebase(operations []operation, paths []string) []operation {
 }
 
 func clip(text string) string { return text[:min(len(text), maxPath)] }
+
+// isRelative reports whether a URL continues that of the document, as v2 and ./v2 do.
+func isRelative(url string) bool {
+	first, _, _ := strings.Cut(url, "/")
+	return first != "" && (strings.Trim(first, ".") == "" || !strings.ContainsAny(first, ".:{"))
+}
 
 // pathOf returns the path of a URL, without a final slash. The URL may be relative, or lack its scheme.
 func pathOf(url string) string {

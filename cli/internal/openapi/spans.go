@@ -1,6 +1,7 @@
 package openapi
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -23,12 +24,15 @@ const maxParameters = 256
 
 // spellOut rewrites the parameters of a path that span segments. One of a fixed form becomes its segments, such as
 // shelves/{parent}. Any other gets spanMark. The owners, a path and its operation, declare the parameters.
-func spellOut(root object, path string, owners ...object) string {
-	declared := pathParameters(root, owners)
+func (d *Document) spellOut(root object, path string, owners ...object) string {
+	declared, unresolved := pathParameters(root, owners)
 	return clip(parameter.ReplaceAllStringFunc(path, func(written string) string {
 		name, template, hasTemplate := strings.Cut(strings.Trim(written, "{}"), "=")
 		if !hasTemplate {
-			template = templateOf(declared[name])
+			if declared[name] == nil {
+				d.unresolved = cmp.Or(d.unresolved, unresolved)
+			}
+			template = templateOf(declared[name], d.patternsOf(root, declared[name]))
 		}
 		switch {
 		case fixedTemplate.MatchString(template):
@@ -40,18 +44,20 @@ func spellOut(root object, path string, owners ...object) string {
 	}))
 }
 
-// pathParameters returns the declarations by name. The last owner wins.
-func pathParameters(root object, owners []object) map[string]object {
-	declared := make(map[string]object)
+// pathParameters returns the declarations by name, and a reference that it cannot follow. The last owner wins.
+func pathParameters(root object, owners []object) (declared map[string]object, unresolved string) {
+	declared = make(map[string]object)
 	for _, owner := range owners {
 		list := as[[]any](owner["parameters"])
 		for _, value := range list[:min(len(list), maxParameters)] {
-			if p := follow(root, as[object](value)); as[string](p["in"]) == "path" {
+			p := follow(root, as[object](value))
+			unresolved = cmp.Or(unresolved, as[string](p["$ref"]))
+			if as[string](p["in"]) == "path" {
 				declared[as[string](p["name"])] = p
 			}
 		}
 	}
-	return declared
+	return declared, unresolved
 }
 
 // follow returns the object at the end of local references.
@@ -66,19 +72,41 @@ func follow(root, o object) object {
 	return o
 }
 
+// maxSchemas bounds what is read for one parameter, because schemas can refer to each other.
+const maxSchemas = 32
+
+// patternsOf returns the patterns of a parameter, of its schema, and of the schemas that this refers to or combines.
+func (d *Document) patternsOf(root, declaration object) (patterns []string) {
+	schemas := []any{declaration, declaration["schema"]}
+	for i := 0; i < min(len(schemas), maxSchemas); i++ {
+		schema := as[object](schemas[i])
+		if pattern := as[string](schema["pattern"]); pattern != "" {
+			patterns = append(patterns, strings.Trim(clip(pattern), "^$"))
+		}
+		reference := as[string](schema["$ref"])
+		if next := lookUp(root, reference); next != nil {
+			schemas = append(schemas, next)
+		} else {
+			d.unresolved = cmp.Or(d.unresolved, reference)
+		}
+		for _, field := range []string{"allOf", "anyOf", "oneOf"} {
+			list := as[[]any](schema[field])
+			schemas = append(schemas, list[:min(len(list), maxSchemas)]...)
+		}
+	}
+	return patterns
+}
+
 // templateOf returns the form of a parameter's values, in which * is one segment and ** are any number.
-func templateOf(declaration object) string {
-	pattern := as[string](declaration["pattern"])
-	if schema := as[object](declaration["schema"]); schema != nil {
-		pattern = as[string](schema["pattern"])
-	}
-	pattern = strings.Trim(clip(pattern), "^$")
-	if template := strings.ReplaceAll(pattern, "[^/]+", "*"); fixedTemplate.MatchString(template) {
-		return template
-	}
-	hasSlash := strings.Contains(negatedClass.ReplaceAllString(pattern, ""), "/")
-	if hasSlash || pattern == ".+" || pattern == ".*" {
-		return "**"
+func templateOf(declaration object, patterns []string) string {
+	for _, pattern := range patterns {
+		if template := strings.ReplaceAll(pattern, "[^/]+", "*"); len(patterns) == 1 && fixedTemplate.MatchString(template) {
+			return template
+		}
+		hasSlash := strings.Contains(negatedClass.ReplaceAllString(pattern, ""), "/")
+		if hasSlash || pattern == ".+" || pattern == ".*" {
+			return "**"
+		}
 	}
 	for _, field := range []string{"x-multi-segment", "x-ms-skip-url-encoding", "allowReserved"} {
 		if as[bool](declaration[field]) || as[string](declaration[field]) == "true" { // JSON, YAML

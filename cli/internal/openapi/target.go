@@ -75,9 +75,9 @@ func withVersion(targets []target) (filled []target) {
 
 // findServing returns an operation that reaches the route with some values of its parameters, as /models/{name}
 // reaches /models/large, or nil.
-func findServing(targets []target, p *policy.Policy, route *policy.Route) *operation {
+func findServing(targets *targetSet, p *policy.Policy, route *policy.Route) *operation {
 	wanted := strings.Split(strings.TrimRight(route.Path[1:], "/*"), "/")
-	for _, t := range widths(targets, len(wanted)) {
+	for _, t := range widths(targets.candidates(route), len(wanted)) {
 		method := t.method
 		if method == policy.AnyMethod {
 			method = route.Method
