@@ -134,5 +134,6 @@ func TestHeadersDescribeLongestWaitOrScarcestLimit(t *testing.T) {
 		w.same("allowed", headersOf(w.send(w.request("a=1 | b=1"))), "["+state)
 		w.same("refused", headersOf(w.send(w.request("a=1 hits_addend{value:100} | b=1"))), "[Retry-After=60 X-RateLimit-Scope=user "+state)
 		w.same("no limit", headersOf(w.send(w.request("c=1"))), "[]")
+		w.same("both just spent", headersOf(w.send(w.request("a=2 hits_addend{value:100} | b=2"))), "["+state)
 	})
 }

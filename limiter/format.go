@@ -1,6 +1,7 @@
 package limiter
 
 import (
+	"cmp"
 	"math/bits"
 	"slices"
 	"strings"
@@ -129,18 +130,38 @@ func (f *formatter) appendHeaders(dst []Header, headers []response.Header) []Hea
 func tightest(item *Item, fewest bool) int {
 	at, checks, outcomes := -1, item.plan.Checks, item.txn.Outcomes
 	for i, b := range item.plan.Buckets {
-		switch left := outcomes[i].Remaining; {
-		case !isDescribable(b, &checks[i], &outcomes[i]):
-		case at < 0, fewest && left < outcomes[at].Remaining, !fewest && lessShare(left, checks[i].Rule.Limit(), outcomes[at].Remaining, checks[at].Rule.Limit()):
+		if !isDescribable(b, &checks[i], &outcomes[i]) {
+			continue
+		}
+		if at < 0 || compareRoom(room{&checks[i].Rule, &outcomes[i].Result}, room{&checks[at].Rule, &outcomes[at].Result}, fewest) < 0 {
 			at = i
 		}
 	}
 	return at
 }
 
-// lessShare reports whether a/ofA < b/ofB.
-func lessShare(a, ofA, b, ofB int64) bool {
+// room is what a bucket has left.
+type room struct {
+	rule   *leaky.Rule
+	result *leaky.Result
+}
+
+// compareRoom orders buckets by the share that they have left, or else by their units. Of equal ones, that with the longer wait
+// for a further unit comes first: a caller who waited only for the other would be refused.
+func compareRoom(a, b room, byUnits bool) int {
+	order := cmp.Compare(a.result.Remaining, b.result.Remaining)
+	if !byUnits {
+		order = compareShares(a.result.Remaining, a.rule.Limit(), b.result.Remaining, b.rule.Limit())
+	}
+	if order != 0 {
+		return order
+	}
+	return cmp.Compare(b.rule.MoreAfter(*b.result), a.rule.MoreAfter(*a.result))
+}
+
+// compareShares compares a/ofA with b/ofB.
+func compareShares(a, ofA, b, ofB int64) int {
 	hi, lo := bits.Mul64(uint64(a), uint64(ofB))
 	otherHi, otherLo := bits.Mul64(uint64(b), uint64(ofA))
-	return hi < otherHi || hi == otherHi && lo < otherLo
+	return cmp.Or(cmp.Compare(hi, otherHi), cmp.Compare(lo, otherLo))
 }

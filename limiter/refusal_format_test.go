@@ -2,6 +2,7 @@ package limiter_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -80,4 +81,25 @@ allowances:
 			`{"rule":"invite/team","of":"a\nb","used":1,"limit":1,"wait":3600,"status":423}false`)
 		same(t, "text", refuse("resend"), "400 [{Content-Type text/plain; charset=utf-8}]Wait 30 strue")
 	})
+}
+
+func TestHeadersDescribeTheLongerWaitOfEquallyTightBuckets(t *testing.T) {
+	for setting, want := range map[string]limiter.Header{
+		"response: {headers: always}":                               {"X-RateLimit-Reset-After", "3600"},
+		"response: {headers: {Reset: '{reset}'}}":                   {"Reset", "3600"},
+		"response: {headers: {Reset: '{reset}'}, tightest: fewest}": {"Reset", "3600"},
+		"ratelimit_headers: draft-06":                               {"RateLimit-Reset", "3600"},
+	} {
+		for _, buckets := range []string{"second, hour, day", "day, hour, second"} {
+			synctest.Test(t, func(t *testing.T) {
+				l, _, _ := limitertest.Start(t, `version: 1
+buckets: {second: {limit: 1, window: 1s}, hour: {limit: 1, window: 1h}, day: {limit: 2, window: 1d}}
+routes: {GET /: [`+buckets+"]}\n"+setting, "n1")
+				headers := limitertest.DecideText(t, l, `"route":"GET /","caller":{"account":"ann"}`).Headers
+				if !slices.Contains(headers, want) {
+					t.Errorf("%s with %s: got %v, want %v", setting, buckets, headers, want)
+				}
+			})
+		}
+	}
 }
