@@ -61,12 +61,18 @@ func TestRestoreReadsAPipeWithOrWithoutATemporaryDirectory(t *testing.T) {
 	}
 }
 
-// In a pod, the command shares the node's memory.
-func TestRestoreKeepsNoForeignFileInMemory(t *testing.T) {
-	gone := refusingAddress(t)
-	t.Setenv("TMPDIR", filepath.Join(t.TempDir(), "missing"))
-	tookAll := pipeToStdin(t, strings.Repeat("x", 4<<20))
-	const want = "weir: -: this is not a file of weir backup; nothing has changed. Restore an intact copy, or else an earlier backup\n"
-	expect(t, exitUsage, "", want, "restore", "-", "--admin", gone)
-	same(t, "took all", fmt.Sprint(tookAll()), "false")
+// In a pod, the command has no temporary directory, and shares the node's memory.
+func TestRestoreStopsReadingAPipeAtTheFirstDamage(t *testing.T) {
+	gone, temporary, whole := refusingAddress(t), t.TempDir(), emptyBackup(t)
+	for _, directory := range []string{temporary, filepath.Join(temporary, "missing")} {
+		t.Setenv("TMPDIR", directory)
+		for start, cause := range map[string]string{"": "this is not a file of weir backup", whole: "the backup is damaged: it goes on after its end"} {
+			tookAll := pipeToStdin(t, start+strings.Repeat("x", 4<<20))
+			want := "weir: -: " + cause + "; nothing has changed. Restore an intact copy, or else an earlier backup\n"
+			expect(t, exitUsage, "", want, "restore", "-", "--admin", gone)
+			same(t, "took all", fmt.Sprint(tookAll()), "false")
+			left, _ := os.ReadDir(temporary)
+			same(t, "files left", fmt.Sprint(left), "[]")
+		}
+	}
 }

@@ -28,6 +28,17 @@ import (
 // maxTitleLines is how many lines may precede the header.
 const maxTitleLines = 20
 
+// Limits that keep a wrong file from filling the memory. A cell takes far more of it than its separator does.
+const (
+	maxRow     = 1 << 20 // bytes
+	maxColumns = 16_384  // as in spreadsheets
+)
+
+var (
+	errLongRow = errors.New("the row has more than 1 MiB; look for a quote that is unmatched, or for missing line breaks")
+	errWideRow = errors.New("the row has more than 16,384 columns; delete the unused ones")
+)
+
 // ErrNoHeader means that none of the first lines is a header.
 var ErrNoHeader = errors.New("no header")
 
@@ -37,7 +48,36 @@ type Reader struct {
 	HeaderLine int      // from 1
 	Guessed    bool     // the file is not Unicode, and is read as Windows-1252
 
-	csv *csv.Reader
+	csv  *csv.Reader
+	body *body
+}
+
+// body is the text after the header. It ends early if a row is too long.
+type body struct {
+	text     string
+	read     int
+	rowStart int
+	isCut    bool
+}
+
+// Read implements io.Reader.
+func (b *body) Read(p []byte) (int, error) {
+	if b.isCut || b.read == len(b.text) {
+		return 0, io.EOF
+	}
+	if b.read-b.rowStart > maxRow {
+		b.isCut = true
+		return 0, io.EOF
+	}
+	n := copy(p, b.text[b.read:])
+	b.read += n
+	return n, nil
+}
+
+// lineOfRow returns the line in which the present row begins, from 1.
+func (b *body) lineOfRow() int {
+	rest := strings.TrimLeft(b.text[b.rowStart:], "\r\n") // package csv skips empty lines
+	return 1 + strings.Count(b.text[:len(b.text)-len(rest)], "\n")
 }
 
 // NewReader finds the encoding, the header and the separator of a file. The header is the first line for
@@ -54,24 +94,31 @@ func NewReader(data []byte, isHeader func(names []string) bool) (*Reader, error)
 	for number := 1; number <= maxTitleLines+1 && text != ""; number++ {
 		var line string
 		line, text, _ = strings.Cut(text, "\n")
+		if len(line) > maxRow {
+			return nil, fmt.Errorf("line %d: %w", number, errLongRow)
+		}
 		if named, ok := strings.CutPrefix(strings.Trim(line, "\"\r"), "sep="); ok && len(named) == 1 {
 			separators = named
 		}
 		for _, separator := range separators {
-			names, err := newCSV(line, separator).Read()
+			names, err := newCSV(strings.NewReader(line), separator).Read()
+			if len(names) > maxColumns {
+				return nil, fmt.Errorf("line %d: %w", number, errWideRow)
+			}
 			for i := range names {
 				names[i] = Cell(names[i]).Text()
 			}
 			if err == nil && isHeader(names) {
-				return &Reader{Header: names, HeaderLine: number, Guessed: guessed, csv: newCSV(text, separator)}, nil
+				rows := &body{text: text}
+				return &Reader{Header: names, HeaderLine: number, Guessed: guessed, csv: newCSV(rows, separator), body: rows}, nil
 			}
 		}
 	}
 	return nil, ErrNoHeader
 }
 
-func newCSV(text string, separator rune) *csv.Reader {
-	r := csv.NewReader(strings.NewReader(text))
+func newCSV(text io.Reader, separator rune) *csv.Reader {
+	r := csv.NewReader(text)
 	r.Comma, r.FieldsPerRecord, r.TrimLeadingSpace, r.ReuseRecord = separator, -1, separator != '\t', true
 	return r
 }
@@ -106,25 +153,32 @@ func lineOf(data []byte, c rune) int {
 func (r *Reader) DecimalComma() bool { return r.csv.Comma == ';' }
 
 // Next returns the next row that has a value, with a cell for each column, and its line. At the end the
-// error is io.EOF. Other errors name their line, and Next can go on after them.
+// error is io.EOF. Other errors name their line, and Next can go on after them. A row that is too long ends the table.
 func (r *Reader) Next() (row []Cell, line int, err error) {
-	for {
+	for !r.body.isCut {
+		r.body.rowStart = int(r.csv.InputOffset())
 		cells, err := r.csv.Read()
+		if r.body.isCut {
+			line = r.HeaderLine + r.body.lineOfRow()
+			return nil, line, fmt.Errorf("line %d: %w", line, errLongRow)
+		}
 		if wrong, ok := errors.AsType[*csv.ParseError](err); ok {
 			return nil, r.HeaderLine + wrong.StartLine, fmt.Errorf(`line %d: a quote is unmatched; put the whole cell in quotes, and write "" for each quote in it`, r.HeaderLine+wrong.StartLine)
 		}
 		if err != nil {
 			return nil, 0, io.EOF
 		}
+		if !slices.ContainsFunc(cells, func(cell string) bool { return !Cell(cell).IsEmpty() }) {
+			continue
+		}
 		line, _ = r.csv.FieldPos(0)
 		line += r.HeaderLine
 		if row, err = r.row(cells); err != nil {
 			return nil, line, fmt.Errorf("line %d: %w", line, err)
 		}
-		if slices.ContainsFunc(row, func(c Cell) bool { return !c.IsEmpty() }) {
-			return row, line, nil
-		}
+		return row, line, nil
 	}
+	return nil, 0, io.EOF
 }
 
 func (r *Reader) row(cells []string) ([]Cell, error) {

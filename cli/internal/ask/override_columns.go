@@ -88,6 +88,7 @@ func (n *columnNames) columnsOf(header []string) (columns []column, _ error) {
 			return nil, fmt.Errorf("--column names %.64q, but the header has no such column", name)
 		}
 	}
+	seen := make(map[column]bool)
 	for _, name := range header {
 		c, ok := n.columnOf(name)
 		switch {
@@ -97,9 +98,10 @@ func (n *columnNames) columnsOf(header []string) (columns []column, _ error) {
 				hint = "did you mean " + meant + "?"
 			}
 			return nil, fmt.Errorf("unknown column %.64q; %s", name, hint)
-		case c != ignored && slices.Contains(columns, c):
+		case c != ignored && seen[c]:
 			return nil, fmt.Errorf("the column %.64q is there twice", name)
 		}
+		seen[c] = true
 		columns = append(columns, c)
 	}
 	return columns, nil

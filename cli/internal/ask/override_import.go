@@ -56,7 +56,7 @@ Notes:
 
 The node checks the whole file first, so after an error in any row nothing has changed. Rows whose end has passed are skipped, and do not end a stored override. Overrides that are not in the file stay. A dry run shows the rows that differ from the stored overrides, and who would be locked out or freed.
 
-Separate several plans in flags by spaces, and write (none) for no plan. until may be period-end. The columns by, at and inert of an export are ignored. The file may be UTF-8, UTF-16 with a byte order mark, or Windows-1252. It may have 256 MiB, and is written 10,000 rows at a time. An ID that a spreadsheet has rewritten, such as 1.2E+17 or MÃ¼ller, is refused.
+Separate several plans in flags by spaces, and write (none) for no plan. until may be period-end. The columns by, at and inert of an export are ignored. The file may be UTF-8, UTF-16 with a byte order mark, or Windows-1252. It may have 256 MiB, 16,384 columns and 1 MiB in a row, and is written 10,000 rows at a time. An ID that a spreadsheet has rewritten, such as 1.2E+17 or MÃ¼ller, is refused.
 
 Of several rows for one customer, a row further down counts as the later override. So an unchanged row gets a new time if it would otherwise lose to a changed one above it, unless it would then overrule an override outside the file. An added row is later than all unchanged ones. In a recurring import, use until, because for starts again with each import. weir reads the separators, numbers and dates that spreadsheets write, and refuses an ambiguous value, such as 1/4/2027.
 

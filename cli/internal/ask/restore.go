@@ -110,6 +110,7 @@ func (r *Restore) upload(file *io.SectionReader, doing string, query url.Values,
 func fromStart(file *io.SectionReader) io.Reader { return io.NewSectionReader(file, 0, file.Size()) }
 
 // openTwice opens a file that can be read more than once. It copies a pipe to a temporary file, or else to memory.
+// It stops at the first damage, so a wrong pipe cannot fill either.
 func openTwice(path string) (_ *io.SectionReader, release func(), err error) {
 	in, closeIn := os.Stdin, func() {}
 	if path != "-" {
@@ -132,7 +133,11 @@ func openTwice(path string) (_ *io.SectionReader, release func(), err error) {
 		spool.Close()
 		remove()
 	}
-	size, err := io.Copy(spool, in)
+	if err := verifyBackup(io.TeeReader(in, spool)); err != nil {
+		release()
+		return nil, nil, err
+	}
+	size, err := spool.Seek(0, io.SeekCurrent)
 	if err != nil {
 		release()
 		return nil, nil, err
