@@ -103,6 +103,15 @@ func TestServletFilter(t *testing.T) {
 		same(t, "HEAD", api.statuses(t, "HEAD /one/length", "GET /one/plain"), "200 200")
 	})
 
+	t.Run("a handler that interrupts its thread loses no release or refund", func(t *testing.T) {
+		for range 5 {
+			api.sendUnanswered(t, "GET", "/one/interrupted")
+			same(t, "the slot", api.statuses(t, "GET /one/plain"), "200")
+			api.sendUnanswered(t, "POST", "/one/interrupted")
+			same(t, "the quota", api.statuses(t, "POST /one/redirect"), "302")
+		}
+	})
+
 	t.Run("refunds by the status", func(t *testing.T) {
 		same(t, "listed", api.statuses(t, "POST /one/redirect", "POST /one/broken", "POST /one/timeout"), "302 500 500")
 		same(t, "not listed", api.statuses(t, "POST /one/async", "POST /one/plain"), "200 429")
@@ -261,6 +270,17 @@ func (api servletAPI) send(t *testing.T, line string) *http.Response {
 		t.Fatal(err)
 	}
 	return response
+}
+
+// sendUnanswered makes a request whose connection Tomcat may close instead of answering.
+func (api servletAPI) sendUnanswered(t *testing.T, method, path string) {
+	request, err := http.NewRequestWithContext(t.Context(), method, string(api)+path, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if response, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(request); err == nil {
+		nodetest.ReadAnswer(response, nil)
+	}
 }
 
 // statuses makes each request as soon as the response before has ended.

@@ -71,6 +71,10 @@ public class App extends HttpServlet {
       case "/one/missing" -> response.setStatus(404);
       case "/one/long" -> response.getWriter().print("x".repeat(100_000));
       case "/one/broken" -> throw new IllegalStateException("broken on purpose");
+      case "/one/interrupted" -> {
+        Thread.currentThread().interrupt();
+        throw new IllegalStateException("interrupted on purpose");
+      }
       case "/one/async" -> {
         AsyncContext context = request.startAsync();
         context.start(() -> {
