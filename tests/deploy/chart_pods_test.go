@@ -63,3 +63,16 @@ func TestPodsStayOutOfAmbientMesh(t *testing.T) {
 	joined := decode(t, template(t, values(t, "podLabels: {"+label+": ambient}")))
 	sameYAML(t, "with podLabels", joined.set.Spec.Template.Labels[label], "ambient")
 }
+
+func TestAllPodsGetLabelsAndAnnotations(t *testing.T) {
+	const inject = "linkerd.io/inject"
+	given := values(t, "podLabels: {team: api, sidecar.istio.io/inject: 'true'}\npodAnnotations: {"+inject+": enabled, note: text}")
+	for name, pod := range podsOf(t, template(t, withBackups, given)) {
+		sameYAML(t, name, []string{pod.Labels["team"], pod.Annotations["note"]}, "[api, text]")
+		sidecars := "['true', enabled]"
+		if name == "check" { // it calls nobody, and Helm would wait for its sidecar
+			sidecars = "['false', disabled]"
+		}
+		sameYAML(t, name, []string{pod.Labels["sidecar.istio.io/inject"], pod.Annotations[inject]}, sidecars)
+	}
+}

@@ -159,8 +159,8 @@ onePerMachine: true
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""
-podLabels: {}
-podAnnotations: {}
+podLabels: {} # for all pods: nodes, jobs and "helm test"
+podAnnotations: {} # likewise. A job never ends beside an injected sidecar, unless that is a native one
 terminationGracePeriodSeconds: 30 # more than WEIR_DRAIN_TIMEOUT
 probeTimeoutSeconds: 0 # for slow machines; 0: between 1 and 5, by probe
 clusterDomain: cluster.local

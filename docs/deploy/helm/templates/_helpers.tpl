@@ -36,12 +36,12 @@ weir-{{ .Release.Name | replace "." "-" | trunc 30 }}-{{ sha256sum .Release.Name
 {{- end }}
 
 {{/*
-The labels of a pod. The argument is a list of the context, the component and further labels.
+The labels of a pod. The argument is a list of the context, the component and labels that take precedence over podLabels.
 Istio's ambient mode tunnels all traffic through port 15008, so a network policy could only open all ports or none.
 */}}
 {{- define "weir.podLabels" -}}
 {{- $labels := include "weir.labels" (initial .) | fromJson -}}
-{{ merge $labels (last . | default dict) (dict "istio.io/dataplane-mode" "none") | toJson }}
+{{ merge $labels (last .) (first .).Values.podLabels (dict "istio.io/dataplane-mode" "none") | toJson }}
 {{- end }}
 
 {{- define "weir.nodes" -}}

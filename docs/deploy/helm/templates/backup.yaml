@@ -21,6 +21,9 @@ spec:
       template:
         metadata:
           labels: {{ include "weir.podLabels" (list $ "backup" dict) }}
+          {{- with $.Values.podAnnotations }}
+          annotations: {{ toJson . }}
+          {{- end }}
         spec:
           restartPolicy: Never
           {{- include "weir.pod" $ | nindent 10 }}

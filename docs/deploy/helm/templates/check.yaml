@@ -32,6 +32,7 @@ spec:
   template:
     metadata:
       labels: {{ include "weir.podLabels" (list . "check" (dict "sidecar.istio.io/inject" "false")) }}
+      annotations: {{ merge (dict "linkerd.io/inject" "disabled") .Values.podAnnotations | toJson }}
     spec:
       restartPolicy: Never
       {{- include "weir.pod" . | nindent 6 }}

@@ -27,7 +27,7 @@ spec:
     matchLabels: {{ $nodes }}
   template:
     metadata:
-      labels: {{ include "weir.podLabels" (list . "node" $v.podLabels) }}
+      labels: {{ include "weir.podLabels" (list . "node" dict) }}
       {{- with $v.podAnnotations }}
       annotations: {{ toJson . }}
       {{- end }}

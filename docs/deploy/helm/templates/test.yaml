@@ -4,7 +4,7 @@ kind: Pod
 metadata:
   name: {{ include "weir.name" . }}-test
   labels: {{ include "weir.podLabels" (list . "test" dict) }}
-  annotations: {helm.sh/hook: test}
+  annotations: {{ merge (dict "helm.sh/hook" "test") .Values.podAnnotations | toJson }}
 spec:
   restartPolicy: Never
   {{- include "weir.pod" . | nindent 2 }}
