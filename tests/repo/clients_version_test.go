@@ -30,7 +30,7 @@ func TestClientsCarryTheNumberOfTheComingRelease(t *testing.T) {
 func TestPagesNameNoVersionOfTheTarball(t *testing.T) {
 	for _, page := range []string{"../../docs/getting-started.md", "../../README.md", "../../clients/js/README.md"} {
 		if name := regexp.MustCompile(`weir-client-\d\S*`).FindString(nodetest.ReadFile(t, page)); name != "" {
-			t.Errorf("%s names %s; use the name that npm pack prints", page, name)
+			t.Errorf("%s names %s; use the name that pack.js prints", page, name)
 		}
 	}
 }
