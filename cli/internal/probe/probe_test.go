@@ -286,7 +286,7 @@ func TestGlobalDoesNotVouchForARefundedLogin(t *testing.T) {
 		same(t, len(report.Findings), 1) // none is ok
 		contains(t, report, "the response is refunded")
 		contains(t, report, "--expect")
-		same(t, summary(s.probe(s.limited(login), Options{Method: "POST", Expect: 10})), "fault; fault: limit")
+		same(t, summary(s.probe(s.limited(login), Options{Method: "POST", Expect: 10, Window: time.Minute})), "fault; fault: limit")
 	}
 }
 
