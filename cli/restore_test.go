@@ -66,7 +66,10 @@ func TestRestoreStopsReadingAPipeAtTheFirstDamage(t *testing.T) {
 	gone, temporary, whole := refusingAddress(t), t.TempDir(), emptyBackup(t)
 	for _, directory := range []string{temporary, filepath.Join(temporary, "missing")} {
 		t.Setenv("TMPDIR", directory)
-		for start, cause := range map[string]string{"": "this is not a file of weir backup", whole: "the backup is damaged: it goes on after its end"} {
+		for start, cause := range map[string]string{
+			"":    "this is not a file of weir backup",
+			whole: "the backup is damaged: it goes on after its end",
+		} {
 			tookAll := pipeToStdin(t, start+strings.Repeat("x", 4<<20))
 			want := "weir: -: " + cause + "; nothing has changed. Restore an intact copy, or else an earlier backup\n"
 			expect(t, exitUsage, "", want, "restore", "-", "--admin", gone)

@@ -25,6 +25,7 @@ func TestCompareNamesEachServerWithoutALimit(t *testing.T) {
 	const (
 		paths   = "\npaths: {/login: {post: }}"
 		heading = "Operations that have their route only on another server (--base-path chooses the servers):\n"
+		unknown = ", whose prefix depends on the document's URL (--base-path)\n"
 		shop    = heading + "  with the prefix /shop: POST /shop/login\n"
 	)
 	for _, c := range []struct{ servers, routes, want string }{
@@ -32,9 +33,12 @@ func TestCompareNamesEachServerWithoutALimit(t *testing.T) {
 		{"{url: /}, {url: /shop}", "POST /login", shop},
 		{"{url: /}, {url: /shop}", "POST /login,ANY /*", shop + "Not examined:\n" + needsBase("ANY /*", "/shop")},
 		{"{url: 'https://example.com/{b}', variables: {b: {default: api, enum: [api, shop]}}}", "POST /login", shop},
-		{"{url: 'https://example.com{b}', variables: {b: {default: '', enum: [/shop, /b]}}}", "POST /login", shop + "  with the prefix /b: POST /b/login\n"},
-		{"{url: /}, {url: ./shop}", "POST /login", shop + "Not examined:\n  the server ./shop, whose prefix depends on the document's URL (--base-path)\n"},
-		{"{url: .}", "POST /login", "Not examined:\n  the server ., whose prefix depends on the document's URL (--base-path)\n"},
+		{
+			"{url: 'https://example.com{b}', variables: {b: {default: '', enum: [/shop, /b]}}}", "POST /login",
+			shop + "  with the prefix /b: POST /b/login\n",
+		},
+		{"{url: /}, {url: ./shop}", "POST /login", shop + "Not examined:\n  the server ./shop" + unknown},
+		{"{url: .}", "POST /login", "Not examined:\n  the server ." + unknown},
 		{"{url: 'https://example.com/api/v2'}, {url: 'localhost:8080'}, {url: '/{version}'}", "POST /login", ""},
 		{"{url: /}, {url: /shop}", "ANY /*", ""},
 	} {
@@ -43,15 +47,18 @@ func TestCompareNamesEachServerWithoutALimit(t *testing.T) {
 	const two = "servers: [{url: .}, {url: /shop}]\npaths: {/login: {post: , put: }}"
 	same(t, "one base path", compare(t, two, "ANY /login", "/"), falls+"0 of 2\n"+fits)
 	same(t, "both routes", compare(t, two, "ANY /login,ANY /shop/login", "/", "/shop"), falls+"0 of 2\n"+fits)
-	same(t, "two base paths", compare(t, two, "ANY /shop/login", "/", "/shop"), falls+"0 of 2\n"+heading+"  without a prefix: POST /login and 1 more\n"+fits)
+	same(t, "two base paths", compare(t, two, "ANY /shop/login", "/", "/shop"),
+		falls+"0 of 2\n"+heading+"  without a prefix: POST /login and 1 more\n"+fits)
 }
 
 func TestCompareFindsAPatternBehindReferences(t *testing.T) {
-	const schemas = "x-s: {Path: {pattern: '^[a-z/]+$'}, Name: {pattern: '^[a-z]+$'}, Alias: {$ref: '#/x-s/Path'}, Loop: {allOf: [$ref: '#/x-s/Loop']}}\n"
+	const schemas = "x-s: {Path: {pattern: '^[a-z/]+$'}, Name: {pattern: '^[a-z]+$'}, " +
+		"Alias: {$ref: '#/x-s/Path'}, Loop: {allOf: [$ref: '#/x-s/Loop']}}\n"
 	with := func(schema string) string {
 		return compare(t, schemas+"paths: {'/files/{p}': {get: {parameters: [{in: path, name: p, schema: "+schema+"}]}}}", "GET /files/:p")
 	}
 	const one = falls + "0 of 1\n" + fits
+	const unknown = falls + "0 of 1\nNot examined:\n  whether parameters span segments, behind references such as b.yaml#/Path\n" + fits
 	inline := with("{pattern: '^[a-z/]+$'}")
 	for schema, want := range map[string]string{
 		"{$ref: '#/x-s/Path'}":                         inline,
@@ -61,7 +68,7 @@ func TestCompareFindsAPatternBehindReferences(t *testing.T) {
 		"{$ref: '#/x-s/Name', pattern: '^[a-z]+/.*$'}": inline,
 		"{$ref: '#/x-s/Name'}":                         one,
 		"{$ref: '#/x-s/Loop'}":                         one,
-		"{$ref: 'b.yaml#/Path'}":                       falls + "0 of 1\nNot examined:\n  whether parameters span segments, behind references such as b.yaml#/Path\n" + fits,
+		"{$ref: 'b.yaml#/Path'}":                       unknown,
 	} {
 		same(t, schema, with(schema), want)
 	}
