@@ -40,6 +40,6 @@ func TestProxiesWithstandProbe(t *testing.T) {
 		node := nodetest.Start(t, 1, rules, testclock.New(), func(c *daemon.Config) { c.ForwardAuth = true })
 		probeHolds(t, 2, "-H", "X-Api-Key: key-ann-1", "http://"+startNginxWith(t, node.Next(), block("api-keys.md", "nginx"))+orders)
 
-		probeHolds(t, 5, "-d", "password=wrong", "http://"+startWiki(t).proxy+"/login")
+		probeHolds(t, 10, "-d", "password=wrong", "http://"+startWiki(t).proxy+"/login")
 	})
 }
