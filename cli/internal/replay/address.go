@@ -7,6 +7,47 @@ import (
 	"weir/internal/clientip"
 )
 
+// chooseAddress decides between the logged address and X-Forwarded-For, as far as that does not depend on a policy.
+func (r *record) chooseAddress(forwardedFor bool) {
+	switch {
+	case r.forwarded == "":
+	case forwardedFor:
+		r.address = r.forwarded
+		r.relayed = r.forwarded
+		r.hasHeader = true
+	default:
+		r.proxied = isAddressList(r.forwarded) && !listHas(r.forwarded, r.address)
+	}
+	if r.peer == "" {
+		return
+	}
+	r.relayed = r.forwarded // Caddy's client_ip may be the first entry, which visitors can forge
+	if r.address != r.peer && clientip.Trim(r.address) != clientip.Trim(r.peer) {
+		r.needsHop = true
+	} else if r.forwarded == "" {
+		r.hasHeader = false // Traefik's ClientHost is only the peer
+	}
+}
+
+// client returns the address that a node with so many trusted hops finds.
+//
+// The node gets X-Forwarded-For with the peer of the last proxy. Only Envoy logs it so. Other servers log it as it
+// arrived, which is one entry shorter. With one hop that would leave only the peer, so the last entry counts.
+func (e *entry) client(hops int) string {
+	list := e.address
+	if e.usesRelayed(hops) {
+		list = e.relayed
+	} else if !strings.Contains(list, ",") && !strings.Contains(list, "=") {
+		return list
+	}
+	if !e.hasPeer {
+		hops = max(hops-1, 1)
+	}
+	return clientip.FromList(list, hops)
+}
+
+func (e *entry) usesRelayed(hops int) bool { return hops > 1 && e.relayed != "" }
+
 func lastOf(list string) string { return strings.TrimSpace(list[strings.LastIndexByte(list, ',')+1:]) }
 
 // isAddressList reports whether text is an IP address, or a list that ends with one. Clients can invent the others.

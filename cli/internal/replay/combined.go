@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"strconv"
 	"strings"
-	"time"
 )
 
 // readCombined reads the common and the combined log format, with what servers add before and after:
@@ -12,7 +11,7 @@ import (
 //	address ident user [time] "request" status bytes "referer" "agent" "forwarded for"
 //
 // It also reads Envoy's format, which has the same middle.
-func readCombined(_ *parser, r *record, line string) error {
+func readCombined(p *parser, r *record, line string) error {
 	head, rest, ok := strings.Cut(line, `] "`)
 	bracket := strings.LastIndexByte(head, '[')
 	if !ok || bracket < 0 {
@@ -25,6 +24,7 @@ func readCombined(_ *parser, r *record, line string) error {
 	}
 	r.stamp = head[bracket+1:]
 	r.setRequest(request)
+	r.setStatus(rest)
 	if client == "" || startsWithTimestamp(r.stamp) && !strings.Contains(client, " - ") && envoyStatus.MatchString(rest) {
 		return readEnvoy(r, rest)
 	}
@@ -32,7 +32,7 @@ func readCombined(_ *parser, r *record, line string) error {
 	r.target, r.mayBeEnd = unescape(r.target), true
 	if quotes := strings.Count(rest, `"`); quotes > 4 || quotes == 4 && rest[len(rest)-1] != '"' {
 		_, tail := quotedField(rest, 1)
-		r.setTail(strings.TrimSpace(tail))
+		r.setTail(strings.TrimSpace(tail), p.DurationUnit)
 	}
 	return nil
 }
@@ -67,7 +67,7 @@ func (r *record) setClient(text string) {
 			r.host = ident
 		}
 	}
-	if strings.ContainsAny(address, ` "`) {
+	if strings.ContainsAny(address, ` "(`) {
 		address = r.pickAddress(address)
 	}
 	if strings.HasPrefix(user, "[") { // ingress-nginx before 0.26: peer - [client] - user
@@ -75,57 +75,46 @@ func (r *record) setClient(text string) {
 			address, user = cmp.Or(present(client), address), name
 		}
 	}
-	r.address, r.account = present(address), unescape(present(user))
+	r.address, r.account = present(address), unescape(present(r.cutHost(user)))
+}
+
+// cutHost returns the user without the fields that some formats put after it, and notes a virtual host.
+func (r *record) cutHost(user string) string {
+	space := strings.LastIndexByte(user, ' ')
+	if space < 0 {
+		return user
+	}
+	if last := user[space+1:]; isHost(last) {
+		r.host = last
+		user = user[:space]
+	}
+	if first, _, _ := strings.Cut(user, " "); present(first) == "" {
+		return ""
+	}
+	return user
 }
 
 // pickAddress finds the client among several words, and notes a virtual host. A list or a quoted address is
-// X-Forwarded-For, and wins over the peer.
+// X-Forwarded-For, and wins over the peer. A marked one waits for --forwarded-for.
 func (r *record) pickAddress(text string) string {
 	var list, peer, last string
 	for word := range strings.FieldsSeq(strings.ReplaceAll(text, ", ", ",")) {
+		if header, ok := markedHeader(word); ok {
+			r.forwarded = header
+			continue
+		}
 		switch last = strings.Trim(word, `"`); {
 		case isHost(last):
 			r.host = last
 		case !isAddressList(last):
 		case last != word || strings.Contains(last, ","):
 			list = strings.ReplaceAll(last, ",", ", ")
+			r.hasHeader = true
 		default:
 			peer = last
 		}
 	}
 	return cmp.Or(list, peer, last)
-}
-
-// setTail reads the fields after the user agent.
-func (r *record) setTail(tail string) {
-	first, _ := quotedField(tail, 0)
-	if r.forwarded = present(first); first != "-" && !isAddressList(first) {
-		last := strings.TrimSuffix(tail, `"`)
-		if last = last[strings.LastIndexByte(last, '"')+1:]; isAddressList(last) && !hasPort(last) { // an upstream has one
-			r.forwarded = last
-		}
-	}
-	if strings.HasSuffix(tail, "ms") && strings.Contains(tail, `" "`) { // Traefik logs the arrival
-		r.mayBeEnd = false
-		return
-	}
-	for word := range strings.FieldsSeq(tail) {
-		name, value, named := strings.Cut(word, "=")
-		if !named {
-			name, value = "", word
-		}
-		switch value = strings.Trim(value, `"`); name {
-		case "", "rt", "request_time": // nginx writes seconds with three decimals
-			if dot := strings.IndexByte(value, '.'); r.mayBeEnd && dot > 0 && dot == len(value)-4 {
-				if d, ok := parseDuration(value, time.Second); ok {
-					r.duration, r.mayBeEnd = d, false
-				}
-			}
-		}
-		if r.host == "" && (name == "" || name == "host") && isHost(value) {
-			r.host = value
-		}
-	}
 }
 
 // quotedField returns the quoted field with index n and the text after it, or nothing.

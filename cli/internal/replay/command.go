@@ -1,6 +1,7 @@
 package replay
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -30,6 +31,7 @@ type Command struct {
 
 	Reorder        time.Duration `help:"How far lines may be out of order." default:"1m" env:"-"`
 	MaxKeys        int           `help:"Stop at more keys in all buckets together. Each takes about 100 bytes." default:"10000000" placeholder:"N" env:"-"`
+	DurationUnit   string        `help:"Unit of logged durations that name none: s, ms, us or ns." placeholder:"UNIT" env:"-"`
 	ForwardedFor   bool          `help:"Take the client from the logged X-Forwarded-For, not from the peer's address." env:"-"`
 	IgnoreAccounts bool          `help:"Know callers only by address, even if the log names a user." env:"-"`
 
@@ -44,6 +46,7 @@ type Command struct {
 	AddressField  string   `help:"Client address." group:"Fields of JSON or #Fields, instead of the detected ones:" placeholder:"FIELD" env:"-"`
 	AccountField  string   `help:"Account." group:"Fields of JSON or #Fields, instead of the detected ones:" placeholder:"FIELD" env:"-"`
 	HostField     string   `help:"Host." group:"Fields of JSON or #Fields, instead of the detected ones:" placeholder:"FIELD" env:"-"`
+	StatusField   string   `help:"Status of the response." group:"Fields of JSON or #Fields, instead of the detected ones:" placeholder:"FIELD" env:"-"`
 	DurationField string   `help:"Duration, if the time is that of the end. UNIT is s (the default), ms, us or ns." group:"Fields of JSON or #Fields, instead of the detected ones:" placeholder:"[UNIT=]FIELD" env:"-"`
 	ParamField    []string `help:"Value of params.NAME." group:"Fields of JSON or #Fields, instead of the detected ones:" placeholder:"NAME=FIELD" env:"-"`
 	CostField     []string `help:"Cost, or costs.NAME." group:"Fields of JSON or #Fields, instead of the detected ones:" placeholder:"[NAME=]FIELD" env:"-"`
@@ -70,7 +73,7 @@ Examples:
 
 Notes:
 
-Exit status: 0, or 1 above --max-refused, or 2 after an error. With --max-refused it is also 2 if no bucket counted a unit, or if most lines could not be decided. Buckets that were not examined do not change it.
+Exit status: 0, or 1 above --max-refused, or 2 after an error. With --max-refused it is also 2 if no bucket counted a unit, if most lines could not be decided, or if the unit of durations is in doubt. Buckets that were not examined do not change it.
 
 These fields give the address and the account:
 
@@ -83,6 +86,8 @@ These fields give the address and the account:
 	CloudFront, IIS            c-ip, cs-username
 	Cloudflare's Logpush       ClientIP
 	Google Cloud               httpRequest.remoteIp
+
+A request with the status 401 has no account. A log must have a request in its first million lines and 64 MiB.
 
 Convert a log that is neither JSON nor has #Fields to lines like this one:
 
@@ -121,6 +126,8 @@ func (c *Command) Execute(stdout, stderr io.Writer) (status int, err error) {
 		return console.ExitUsage, errors.New("--max-refused: no request counted in a bucket; see the warnings")
 	case big.NewRat(100*report.Refused, report.Decided()).Cmp(tolerated) > 0:
 		return console.ExitFailed, fmt.Errorf("%d of %d requests are refused, more than --max-refused %s", report.Refused, report.Decided(), *c.MaxRefused)
+	case report.doubts.unit:
+		return console.ExitUsage, errors.New("--max-refused: the unit of the log's durations is in doubt; give it with --duration-unit")
 	case 2*untested > lines:
 		return console.ExitUsage, fmt.Errorf("--max-refused: %d of %d lines were skipped, late or undecided; see the warnings",
 			untested, lines)
@@ -181,7 +188,12 @@ func (c *Command) replay(stderr io.Writer) (*Report, error) {
 		}
 		defer fmt.Fprintf(stderr, "\r%60s\r", "")
 	}
-	return Run(logs, opts)
+	report, err := Run(logs, opts)
+	if err == nil && c.ForwardedFor && report.doubts.withHeader == 0 {
+		return nil, errors.New("--forwarded-for: no line has X-Forwarded-For where weir looks for it; log it in quotes after the user agent, " +
+			"or leave out the flag, and name the header's field with --address-field")
+	}
+	return report, err
 }
 
 func (c *Command) options(stderr io.Writer) (Options, error) {
@@ -211,11 +223,14 @@ func (c *Command) options(stderr io.Writer) (Options, error) {
 	params, paramsErr := fieldsByName("param", c.ParamField)
 	costs, costsErr := fieldsByName("cost", c.CostField)
 	duration, unit, durationErr := durationField(c.DurationField)
+	if c.DurationUnit != "" && units[c.DurationUnit] == 0 {
+		errs = append(errs, fmt.Errorf("--duration-unit %q: write s, ms, us or ns", c.DurationUnit))
+	}
 	opts := Options{
 		Policy: load("--policy", c.Policy), Compare: load("--compare", c.Compare), Reorder: c.Reorder, MaxKeys: c.MaxKeys,
 		Format: Format{
 			Time: c.TimeField, Method: c.MethodField, Path: c.PathField, Address: c.AddressField, Account: c.AccountField,
-			Host: c.HostField, Duration: duration, DurationUnit: unit,
+			Host: c.HostField, Status: c.StatusField, Duration: duration, DurationUnit: cmp.Or(unit, units[c.DurationUnit]),
 			Params: params, Costs: costs, ForwardedFor: c.ForwardedFor, IgnoreAccounts: c.IgnoreAccounts,
 		},
 		Filter: Filter{Paths: c.Path, ExcludePaths: c.ExcludePath, Hosts: c.Host, ExcludeHosts: c.ExcludeHost},
@@ -234,13 +249,13 @@ func (c *Command) options(stderr io.Writer) (Options, error) {
 	return opts, errors.Join(append(errs, paramsErr, costsErr, durationErr)...)
 }
 
-// durationField reads the value of --duration-field.
+// durationField reads the value of --duration-field. The unit is 0 if it names none.
 func durationField(value string) (field string, unit time.Duration, err error) {
 	name, field, ok := strings.Cut(value, "=")
 	if !ok {
-		return value, time.Second, nil
+		return value, 0, nil
 	}
-	unit = map[string]time.Duration{"s": time.Second, "ms": time.Millisecond, "us": time.Microsecond, "ns": time.Nanosecond}[name]
+	unit = units[name]
 	if unit == 0 || field == "" {
 		return "", 0, fmt.Errorf("--duration-field %q: write FIELD for seconds, or ms=FIELD, us=FIELD or ns=FIELD", value)
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net/netip"
 	"slices"
-	"strings"
 	"time"
 
 	"weir/cluster/txn"
@@ -30,6 +29,7 @@ type decider struct {
 	store     txn.TableStore
 	executor  *txn.Executor
 	txns      [1]*txn.Txn
+	refunds   refundHeap // of requests in progress
 }
 
 // planned is an entry under one policy.
@@ -83,10 +83,7 @@ func (d *decider) plan(p *planned, e *entry) {
 }
 
 func (d *decider) request(e *entry) policy.Request {
-	r := policy.Request{Params: e.params, Caller: policy.Caller{Account: e.account, IP: e.address}}
-	if strings.Contains(e.address, ",") || strings.Contains(e.address, "=") {
-		r.Caller.IP = clientip.FromList(e.address, d.policy.ClientIP.TrustedHops)
-	}
+	r := policy.Request{Params: e.params, Caller: policy.Caller{Account: e.account, IP: e.client(d.policy.ClientIP.TrustedHops)}}
 	for name, cost := range e.costs {
 		if name == "" {
 			r.Cost = &cost
@@ -102,10 +99,15 @@ func (d *decider) decide(p *planned) (refused bool) {
 	if p.err != nil || p.isBlocked() {
 		return p.isBlocked()
 	}
+	d.refundUntil(p.at)
 	t := d.txns[0]
 	t.Checks, t.Action, d.store.Now = p.plan.Checks, p.plan.Action, p.at
 	d.executor.Run(context.Background(), d.txns[:], txn.Options{})
-	return t.Refused()
+	if t.Refused() {
+		return true
+	}
+	d.noteRefunds(p)
+	return false
 }
 
 func (p *planned) isBlocked() bool { return p.err == nil && p.plan.BlockedUntil != 0 }

@@ -20,7 +20,7 @@ func readELB(p *parser, r *record, line string) error {
 	if strings.Count(head, " ") != 9 || strings.HasSuffix(head, "]") {
 		return errFormat
 	}
-	words := strings.SplitN(head, " ", 5)
+	words := strings.SplitN(head, " ", 7)
 	if strings.Trim(words[3], "-.0123456789") != "" || !strings.Contains(words[1], ":") {
 		return errFormat
 	}
@@ -32,6 +32,7 @@ func readELB(p *parser, r *record, line string) error {
 		return errCut
 	}
 	r.stamp, r.address = stamp, withoutPort(words[1])
+	r.setStatus(words[6])
 	r.setRequest(strings.TrimSpace(request))
 	if end := strings.LastIndex(rest, `Z "`); end >= 0 {
 		if arrival := rest[strings.LastIndexByte(rest[:end], ' ')+1 : end+1]; startsWithTimestamp(arrival) {

@@ -20,6 +20,8 @@ func readEnvoy(r *record, text string) error {
 		return errCut
 	}
 	r.address = present(before[strings.LastIndexByte(before, '"')+1:])
+	r.hasPeer = true
+	r.hasHeader = r.address != ""
 	end := strings.LastIndexByte(after, '"')
 	if i := strings.LastIndex(after, `" "`); i >= 0 {
 		r.host = present(after[strings.LastIndexByte(after[:i], '"')+1 : i])

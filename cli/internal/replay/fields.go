@@ -1,7 +1,6 @@
 package replay
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -16,11 +15,11 @@ import (
 // Format says where a log has the parts of a request.
 type Format struct {
 	// Fields of JSON lines or of #Fields, such as request.uri. Empty names stand for those of the detected format.
-	Time, Method, Path, Host, Address, Account string
-	Params, Costs                              map[string]string // by name; the unnamed cost is under ""
+	Time, Method, Path, Host, Address, Account, Status string
+	Params, Costs                                      map[string]string // by name; the unnamed cost is under ""
 
 	Duration     string        // field with the time from the arrival to Time
-	DurationUnit time.Duration // of its numbers; seconds if 0
+	DurationUnit time.Duration // of durations that name none; 0 for that of the format, or seconds
 
 	ForwardedFor   bool // X-Forwarded-For replaces the peer's address
 	IgnoreAccounts bool
@@ -28,7 +27,7 @@ type Format struct {
 
 // named returns the optional fields that the user has named.
 func (f *Format) named() []string {
-	names := slices.Concat([]string{f.Address, f.Account, f.Host, f.Duration}, slices.Sorted(maps.Values(f.Params)), slices.Sorted(maps.Values(f.Costs)))
+	names := slices.Concat([]string{f.Address, f.Account, f.Host, f.Status, f.Duration}, slices.Sorted(maps.Values(f.Params)), slices.Sorted(maps.Values(f.Costs)))
 	return slices.DeleteFunc(names, func(name string) bool { return name == "" })
 }
 
@@ -47,17 +46,27 @@ func (p *parser) bindSchemas() {
 		// With another time or method it is another format, whose duration may have another unit.
 		if p.Time != "" && !slices.Contains(s.time, p.Time) || p.Method != "" && !slices.Contains(s.method, p.Method) {
 			s.duration, s.arrival = nil, false
+			s.peer, s.hasPeer = nil, false
 		}
 		if p.Duration != "" {
-			s.unit, s.arrival = cmp.Or(p.DurationUnit, time.Second), false
+			s.unit, s.fraction, s.arrival = time.Second, false, false
+		}
+		if p.DurationUnit != 0 {
+			s.unit, s.fraction = p.DurationUnit, false
 		}
 		if p.Address != "" {
-			s.forwarded = nil
+			s.forwarded, s.header, s.peer = nil, nil, nil
+		}
+		sender := bind("", s.sender)
+		for _, f := range sender {
+			f.mayBeBoolean = true
 		}
 		p.schemas = append(p.schemas, schema[[]*field]{
 			date: bind("", s.date), time: bind(p.Time, s.time), duration: bind(p.Duration, s.duration), unit: s.unit, arrival: s.arrival,
 			method: bind(p.Method, s.method), path: bind(p.Path, s.path), host: bind(p.Host, s.host),
 			address: bind(p.Address, s.address), forwarded: bind("", s.forwarded), account: bind(p.Account, s.account),
+			status: bind(p.Status, s.status), peer: bind("", s.peer), header: bind("", s.header), hasPeer: s.hasPeer,
+			sender: sender, fraction: s.fraction,
 		})
 	}
 	p.json.field("logger")
@@ -99,6 +108,12 @@ func (p *parser) readFields(r *record) error {
 	if logger := p.json.named["logger"].value; strings.HasPrefix(logger, "http.log.error") || strings.HasPrefix(logger, "http.handlers.") {
 		return errRepeated // Caddy also writes an access line for the request
 	}
+	if slices.ContainsFunc(s.sender, marksSubrequest) {
+		return errRepeated
+	}
+	r.mayBeSubrequest = len(s.sender) > 0 && first(s.sender) == ""
+	r.peer, r.hasPeer, r.hasHeader = first(s.peer), s.hasPeer, first(s.header) != ""
+	r.setStatus(first(s.status))
 	r.stamp, r.method, r.target = first(s.time), first(s.method), first(s.path)
 	r.host, r.address, r.forwarded, r.account = first(s.host), first(s.address), first(s.forwarded), first(s.account)
 	r.method, _, _ = strings.Cut(r.method, " ") // either field may be a request line
@@ -111,6 +126,21 @@ func (p *parser) readFields(r *record) error {
 	if strings.ContainsAny(r.forwarded, `+%\`) {
 		r.forwarded = listEscapes.Replace(r.forwarded)
 	}
+	if err := p.readDuration(r, s); err != nil {
+		return err
+	}
+	return p.readParamsAndCosts(&r.entry)
+}
+
+// marksSubrequest reports whether a field says that Cloudflare has sent the request for a visit, which has a line of its own.
+func marksSubrequest(f *field) bool {
+	if f.name == "ParentRayID" {
+		return strings.Trim(f.value, "0") != ""
+	}
+	return f.value == "true" || f.value == "earlyHintsCache" || strings.HasPrefix(f.value, "edgeWorker")
+}
+
+func (p *parser) readDuration(r *record, s *schema[[]*field]) error {
 	r.mayBeEnd = !s.arrival
 	text, unit := first(s.duration), s.unit
 	if unit == 0 {
@@ -118,14 +148,16 @@ func (p *parser) readFields(r *record) error {
 			unit = time.Second
 		}
 	}
-	if text != "" {
-		if d, ok := parseDuration(text, unit); ok {
-			r.duration, r.mayBeEnd = d, false
-		} else if p.Duration != "" {
-			return fmt.Errorf("the duration %.40q in the field %q is not between 0 and 30 days; check the unit in --duration-field", text, p.Duration)
-		}
+	switch {
+	case text == "":
+	case s.fraction && text != "0" && isWholeNumber(text): // Caddy's duration_format is ms or nano
+		r.unitUnknown = true
+	case r.setDuration(text, unit):
+		r.unitAssumed = p.DurationUnit == 0 && !hasUnit(text)
+	case p.Duration != "":
+		return fmt.Errorf("the duration %.40q in the field %q is not between 0 and 30 days; check the unit in --duration-field", text, p.Duration)
 	}
-	return p.readParamsAndCosts(&r.entry)
+	return nil
 }
 
 // listEscapes are the ways in which IIS and CloudFront write the separators of a list.

@@ -6,8 +6,8 @@ import "time"
 // Docker, journald, Filebeat or Google Cloud, or in a JSON array. A field such as log or message is a wrapper only if
 // it holds a request.
 //
-// weir leaves out Caddy's error lines and a proxy's own calls to /v1/forward-auth, which repeat a request. It counts
-// unreadable lines and those of 128 KiB or more, and shows the first five. A file without a readable line is an error.
+// weir leaves out Caddy's error lines, Cloudflare's subrequests and a proxy's own calls to /v1/forward-auth, which repeat a
+// request. It counts unreadable lines and those of 128 KiB or more, and shows the first five. A file without a readable line is an error.
 
 // textFormats read lines that are not JSON. Each returns errFormat for a line of another format, and
 // leaves the record unchanged.
@@ -15,10 +15,16 @@ var textFormats = []func(*parser, *record, string) error{readELB, readW3C, readC
 
 // schema says which named fields have the parts of a request. Of several, the first with a value counts.
 type schema[Fields any] struct {
-	date, time, method, path, host, address, forwarded, account Fields
+	date, time, method, path, host, address, forwarded, account, status Fields
+
+	peer    Fields // of a proxy that appends it to X-Forwarded-For when it asks weir
+	header  Fields // those among address that have X-Forwarded-For
+	hasPeer bool   // the header is logged with the peer
+	sender  Fields // tell a visit from a subrequest
 
 	duration Fields        // from the arrival to time
 	unit     time.Duration // of duration; 0 for seconds with a decimal point, and milliseconds without
+	fraction bool          // duration has one if it is in that unit
 	arrival  bool          // time is that of the arrival
 }
 
@@ -28,31 +34,35 @@ type names = []string
 // whose time, method and path it contains. The flags for fields replace single names.
 var schemas = []schema[names]{
 	{ // Caddy, which has no client_ip before 2.7
-		time: names{"ts"}, duration: names{"duration"}, unit: time.Second,
+		time: names{"ts"}, duration: names{"duration"}, unit: time.Second, fraction: true, status: names{"status"},
+		peer:   names{"request.remote_ip", "request.remote_addr"},
 		method: names{"request.method"}, path: names{"request.uri"}, host: names{"request.host"}, account: names{"user_id"},
 		address: names{"request.client_ip", "request.remote_ip", "request.remote_addr"}, forwarded: names{"request.headers.X-Forwarded-For"},
 	},
 	{ // Traefik
-		time: names{"StartUTC", "StartLocal"}, arrival: true,
+		time: names{"StartUTC", "StartLocal"}, arrival: true, status: names{"DownstreamStatus"},
+		peer: names{"ClientAddr"}, header: names{"ClientHost"},
 		method: names{"RequestMethod"}, path: names{"RequestPath"}, host: names{"RequestHost"}, account: names{"ClientUsername"},
 		address: names{"ClientHost", "ClientAddr"}, forwarded: names{"request_X-Forwarded-For"},
 	},
 	{ // Istio and Envoy Gateway
-		time: names{"start_time"}, arrival: true,
+		time: names{"start_time"}, arrival: true, status: names{"response_code"},
+		header: names{"x_forwarded_for", "x-forwarded-for"}, hasPeer: true,
 		method: names{"method"}, path: names{"x-envoy-origin-path", "path"}, host: names{"authority", ":authority"},
 		address: names{"x_forwarded_for", "x-forwarded-for", "downstream_remote_address"},
 	},
 	{ // Cloudflare
-		time: names{"EdgeStartTimestamp"}, arrival: true,
+		time: names{"EdgeStartTimestamp"}, arrival: true, status: names{"EdgeResponseStatus"},
+		sender: names{"WorkerSubrequest", "ClientRequestSource", "ParentRayID"},
 		method: names{"ClientRequestMethod"}, path: names{"ClientRequestURI", "ClientRequestPath"}, host: names{"ClientRequestHost"},
 		address: names{"ClientIP"},
 	},
 	{ // Google Cloud
-		time: names{"timestamp"}, arrival: true,
+		time: names{"timestamp"}, arrival: true, status: names{"httpRequest.status"},
 		method: names{"httpRequest.requestMethod"}, path: names{"httpRequest.requestUrl"}, address: names{"httpRequest.remoteIp"},
 	},
 	{ // W3C: CloudFront and IIS
-		date: names{"date"}, time: names{"time"}, duration: names{"time-taken"},
+		date: names{"date"}, time: names{"time"}, duration: names{"time-taken"}, status: names{"sc-status"},
 		method: names{"cs-method"}, path: names{"cs-uri-stem", "cs-uri"}, host: names{"x-host-header", "cs-host", "cs(Host)"}, account: names{"cs-username"},
 		address: names{"c-ip"}, forwarded: names{"x-forwarded-for", "X-Forwarded-For", "cs(X-Forwarded-For)"},
 	},

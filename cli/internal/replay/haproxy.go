@@ -16,7 +16,8 @@ func readHAProxy(_ *parser, r *record, line string) error {
 		return errFormat
 	}
 	stamp, rest, _ := strings.Cut(head[bracket+2:], "] ")
-	if words := strings.SplitN(rest, " ", 4); len(words) < 4 || strings.Count(words[2], "/") != 4 {
+	words := strings.SplitN(rest, " ", 4)
+	if len(words) < 4 || strings.Count(words[2], "/") != 4 {
 		return errFormat
 	}
 	if !quoted {
@@ -25,6 +26,7 @@ func readHAProxy(_ *parser, r *record, line string) error {
 	r.stamp, r.address = stamp, withoutPort(head[strings.LastIndexByte(head[:bracket], ' ')+1:bracket])
 	request, _, _ = strings.Cut(request, `"`) // syslog cuts off the end of a long one
 	r.setRequest(request)
+	r.setStatus(words[3])
 	r.target = unescapeHAProxy(r.target)
 
 	captures, _, _ = strings.Cut(captures, "}")

@@ -3,7 +3,6 @@ package replay
 import (
 	"bytes"
 	"errors"
-	"slices"
 
 	"github.com/go-json-experiment/json/jsontext"
 )
@@ -39,16 +38,13 @@ type extractor struct {
 
 type field struct {
 	name     string
-	value    string   // in the latest line
-	seen     bool     // in any line
-	whole    bool     // if it is an object, its value is its JSON
-	isObject bool     // value is such JSON
-	members  []member // the fields below it, at any depth
-}
+	value    string            // in the latest line
+	seen     bool              // in any line
+	whole    bool              // if it is an object, its value is its JSON
+	isObject bool              // value is such JSON
+	members  map[string]*field // the fields below it, at any depth
 
-type member struct {
-	key string
-	*field
+	mayBeBoolean bool // true and false are values
 }
 
 func newExtractor(names []string) *extractor {
@@ -66,11 +62,11 @@ func (x *extractor) field(name string) *field {
 	}
 	f := &field{name: name}
 	x.fields = append(x.fields, f)
-	x.named[name], x.root.members = f, append(x.root.members, member{name, f})
+	x.named[name] = f
+	set(&x.root.members, name, f)
 	for i, c := range name {
 		if c == '.' {
-			object := x.field(name[:i])
-			object.members = append(object.members, member{name[i+1:], f})
+			set(&x.field(name[:i]).members, name[i+1:], f)
 		}
 	}
 	return f
@@ -92,7 +88,7 @@ func (x *extractor) extract(line []byte) bool {
 	return x.root.read(&x.decoder) == nil && x.decoder.InputOffset() == int64(len(line))
 }
 
-// read reads the field's value. It ignores null and booleans.
+// read reads the field's value. It ignores null.
 func (f *field) read(d *jsontext.Decoder) error {
 	f.isObject = f.whole && len(f.members) == 0 && d.PeekKind() == '{'
 	if f.isObject {
@@ -104,6 +100,10 @@ func (f *field) read(d *jsontext.Decoder) error {
 	switch token.Kind() {
 	case '"', '0':
 		f.value = present(token.String())
+	case 't', 'f':
+		if f.mayBeBoolean {
+			f.value = token.String()
+		}
 	case '[':
 		f.value, err = readList(d)
 	case '{':
@@ -119,9 +119,8 @@ func (f *field) readMembers(d *jsontext.Decoder) error {
 		if token.Kind() != '"' {
 			return err
 		}
-		key := token.String()
-		if i := slices.IndexFunc(f.members, func(m member) bool { return m.key == key }); i >= 0 {
-			err = f.members[i].read(d)
+		if member := f.members[token.String()]; member != nil {
+			err = member.read(d)
 		} else {
 			_, err = d.ReadValue()
 		}

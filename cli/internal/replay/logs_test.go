@@ -185,7 +185,11 @@ func TestWarnsOfBalancers(t *testing.T) {
 		same(t, replay(t, opts, log).Warnings[0], unused)
 		opts.Format.ForwardedFor = true
 		r := replay(t, opts, log)
-		same(t, fmt.Sprint(r.Callers, r.Refused, len(r.Warnings)), "30 0 1") // the log is short
+		warnings := 1 // the log is short
+		if isCaddys := format[0] == '{'; isCaddys {
+			warnings++ // its forward auth needs two hops
+		}
+		same(t, fmt.Sprint(r.Callers, r.Refused, len(r.Warnings)), fmt.Sprint("30 0 ", warnings))
 	}
 	opts := oneBucket(t, "limit: 99, window: 1m")
 	same(t, replay(t, opts, strings.Repeat(lines("10.0.0.5", "/", 0)+lines("10.0.1.5", "/", 60), 10)).Warnings,

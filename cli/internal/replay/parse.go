@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
+	"net/http"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -13,7 +15,10 @@ type entry struct {
 	at             int64 // Unix nanoseconds
 	method, target string
 	address        string // may be a list, as in X-Forwarded-For
+	relayed        string // X-Forwarded-For as it arrived, which replaces address if the policy trusts several hops
 	account        string
+	duration       time.Duration // from the arrival to the logged time
+	status         int           // 0 if the log has none
 	params         map[string]string
 	costs          map[string]int64 // the unnamed cost is under ""
 
@@ -23,15 +28,23 @@ type entry struct {
 	size     int32 // roughly the bytes that it keeps alive
 	mayBeEnd bool  // at may be the end of the request, not its arrival
 	proxied  bool  // an unused X-Forwarded-For names another client
+	hasPeer  bool  // a list in address ends with the peer of the server that has logged it
+	needsHop bool  // address is from a header to which Caddy or Traefik append their peer for forward auth
 }
 
 // record is what a format finds in a line. The parser turns it into an entry.
 type record struct {
 	entry
 	stamp     string
-	duration  time.Duration // from the arrival to stamp
 	host      string
 	forwarded string // X-Forwarded-For, if address is only the peer
+	peer      string // only for Caddy and Traefik
+	hasHeader bool   // address is X-Forwarded-For, or the format does not show whether it is
+	copies    int64  // requests that the line stands for
+
+	unitAssumed     bool // neither the line nor the user has given the unit of duration
+	unitUnknown     bool // the line has a duration that nobody can subtract
+	mayBeSubrequest bool // the line is from Cloudflare, and does not say who has sent the request
 }
 
 var (
@@ -44,7 +57,7 @@ var (
 // These errors are for lines that are readable, but yield no entry.
 var (
 	errNoRequest = errors.New("a header, or a part of a line")
-	errRepeated  = errors.New("an error message or a call to weir, not a client's request")
+	errRepeated  = errors.New("an error message, a subrequest or a call to weir, not a client's request")
 	errFiltered  = errors.New("left out by a filter")
 )
 
@@ -73,7 +86,7 @@ func newParser(f Format) *parser {
 // parse reads a line.
 func (p *parser) parse(line []byte) (*entry, error) {
 	r := &p.record
-	*r, p.outerStamp = record{}, nil
+	*r, p.outerStamp = record{copies: 1}, nil
 	if err := p.read(r, line, maxWrappers); err != nil {
 		return nil, err
 	}
@@ -95,15 +108,11 @@ func (p *parser) parse(line []byte) (*entry, error) {
 			return nil, err
 		}
 	}
-	if r.forwarded != "" && p.ForwardedFor {
-		r.address = r.forwarded
-	} else if r.forwarded != "" {
-		r.proxied = isAddressList(r.forwarded) && !listHas(r.forwarded, r.address)
-	}
-	if p.IgnoreAccounts {
+	r.chooseAddress(p.ForwardedFor)
+	if p.IgnoreAccounts || r.status == http.StatusUnauthorized { // servers log any name that a visitor tries
 		r.account = ""
 	}
-	const overhead = 128
+	const overhead = 176
 	r.size += int32(overhead + len(line))
 	return new(r.entry), nil
 }
@@ -119,6 +128,9 @@ func (p *parser) read(r *record, line []byte, wrappers int) error {
 		return errFormat
 	case trimmed[0] == '{':
 		return p.readJSON(r, trimmed, wrappers)
+	}
+	if isRepetition(trimmed) {
+		return p.readRepetition(r, trimmed, wrappers-1)
 	}
 	if inner, ok := p.cutPrefix(line); ok {
 		return p.read(r, inner, wrappers-1)
@@ -150,6 +162,16 @@ func (r *record) setRequest(request string) {
 	r.method, r.target, _ = strings.Cut(request, " ")
 	if i := strings.LastIndexByte(r.target, ' '); i >= 0 {
 		r.target = strings.TrimSpace(r.target[:i]) // without the protocol
+	}
+}
+
+// setStatus reads the status with which text begins, if any.
+func (r *record) setStatus(text string) {
+	if len(text) < 3 || len(text) > 3 && text[3] != ' ' {
+		return
+	}
+	if status, err := strconv.Atoi(text[:3]); err == nil && status >= 100 {
+		r.status = status
 	}
 }
 

@@ -14,15 +14,23 @@ const (
 
 // proxySigns collects signs that the log's addresses are those of load balancers.
 type proxySigns struct {
-	proxied int64 // requests with an unused X-Forwarded-For
-	address majority
-	private []string // all addresses, unless varied is true
-	varied  bool     // there are accounts, public addresses or many private ones
+	proxied  int64 // requests with an unused X-Forwarded-For
+	needsHop int64 // requests that forward auth would count for a balancer
+	address  majority
+	account  majority
+	private  []string // all addresses, unless varied is true
+	varied   bool     // there are accounts, public addresses or many private ones
 }
 
-func (s *proxySigns) add(e *planned) {
-	if e.proxied {
+func (s *proxySigns) add(e *planned, hops int) {
+	if e.proxied && !e.usesRelayed(hops) {
 		s.proxied++
+	}
+	if e.needsHop && hops == 1 {
+		s.needsHop++
+	}
+	if e.account != "" {
+		s.account.add(e.account)
 	}
 	if e.ip == "" {
 		return
@@ -41,6 +49,12 @@ func (s *proxySigns) warning(requests int64) string {
 	switch n := s.address.count; {
 	case s.proxied > 0 && s.proxied*20 >= requests: // a few clients send the header themselves
 		return fmt.Sprintf("%s of the requests have another client address in X-Forwarded-For; if a proxy of yours sets it, pass --forwarded-for", english.Percent(s.proxied, requests))
+	case s.needsHop > 0 && s.needsHop*20 >= requests:
+		return fmt.Sprintf("%s of the requests come through a balancer, and forward auth would count them for its address; "+
+			"if Caddy or Traefik ask weir, raise client_ip.trusted_hops", english.Percent(s.needsHop, requests))
+	case s.account.count >= minEvidence && s.account.count*10 >= requests*9 && isHost(s.account.name):
+		return fmt.Sprintf("%s of the requests have the account %s; if that is a host, pass --ignore-accounts",
+			english.Percent(s.account.count, requests), s.account.name)
 	case n >= minEvidence && n*10 >= requests*9:
 		return fmt.Sprintf("%s of the requests come from %s, which is probably a proxy; %s", english.Percent(n, requests), printable(s.address.name), remedies)
 	case requests >= minEvidence && len(s.private) > 1 && !s.varied:

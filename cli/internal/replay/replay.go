@@ -89,6 +89,7 @@ type bucketCounts struct {
 	refused                    tally
 	noKey, noCost, noCondition int64 // requests for which the log lacks it
 	free                       int64 // requests whose route costs 0
+	refunded, noStatus         int64 // allowed requests, if the bucket has refund_on
 	hasRealCost                bool  // a request has asked for units, and their number was not assumed
 
 	plans map[string]*ladder // by planReport.Plan; only with overrides
@@ -156,7 +157,7 @@ func (r *run) countRequest(e *planned) {
 	}
 	report.Requests++
 	report.Timeline.column(e.at).Requests++
-	r.proxies.add(e)
+	r.proxies.add(e, r.Policy.ClientIP.TrustedHops)
 	if r.Progress != nil && report.Requests%progressEvery == 0 {
 		r.Progress(report.Requests, report.To)
 	}
@@ -192,6 +193,9 @@ func (r *run) countChecks(e *planned, refused bool) {
 		r.countPlan(counts, e, key, plan.Checks[i].Cost)
 		if o := &r.current.txns[0].Outcomes[i]; o.Computed() && (!o.Allowed || o.ShadowRefused) {
 			r.count(&counts.refused, e)
+		}
+		if b.RefundOn != nil && !refused {
+			counts.countStatus(e.status)
 		}
 		_, logged := e.costs[b.Cost]
 		switch {

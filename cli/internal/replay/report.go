@@ -34,6 +34,8 @@ type Report struct {
 	Unmatched    []string       `json:"unmatched_routes"` // that no request has matched
 	Warnings     []string       `json:"warnings"`
 	Problems     []problem      `json:"skipped_lines"` // the first few
+
+	doubts doubts // of all logs
 }
 
 // Decided returns the number of requests that were allowed or refused.
@@ -87,6 +89,7 @@ func (r *run) finish() *Report {
 	var resolution time.Duration
 	for _, s := range r.sources {
 		resolution = max(resolution, s.resolution)
+		report.doubts.include(&s.doubts)
 		report.Skipped += s.skipped
 		report.Filtered += s.filtered
 		report.Repeated += s.repeated
@@ -154,14 +157,15 @@ func (r *run) warnOfInput() {
 	report := &r.report
 	r.warnIf(limitsAreOff(r.Policy), "test_mode or disable_rate_limits turns all buckets off")
 	r.warnIf(report.Counted == 0, "no request counts in any bucket")
-	r.warnIf(report.Late > 0, "left out %s too far out of order; raise --reorder above the longest request, sort oldest first, or pass concatenated logs as separate files", english.Plural(report.Late, "line"))
+	r.warnOfDoubts()
+	r.warnIf(report.Late > 0 && !report.doubts.unit, "left out %s too far out of order; raise --reorder above the longest request, sort oldest first, or pass concatenated logs as separate files", english.Plural(report.Late, "line"))
 	for _, cause := range r.undecided.top() {
 		r.warn("%s not decided: %s%s", english.Plural(cause.Requests, "request"), cause.Name, r.firstUndecided[cause.Name])
 	}
 	if warning := r.proxies.warning(report.Requests); warning != "" {
 		r.warn("%s", warning)
 	}
-	r.warnIf(r.refusedAtEnd, "the log has no durations: if it records when requests end, as nginx does, they look like a burst after a stall; log $request_time, or see --duration-field")
+	r.warnIf(r.refusedAtEnd && !report.doubts.noUnit, "the log has no durations: if it records when requests end, as nginx does, they look like a burst after a stall; log $request_time, or see --duration-field")
 	if f := r.parser.filter; f != nil {
 		r.warnIf(f.excludeHosts != nil && !f.sawHost, "no line has a host, so --exclude-host has no effect; see --host-field")
 	}
@@ -187,7 +191,7 @@ func (r *run) warnOfBucket(c *bucketCounts, resolution time.Duration) {
 	r.warnIf(c.free > 0, "%s: the route's cost is 0 for %s, and the log does not show what handlers charge", name, english.Plural(c.free, "request"))
 	r.warnIf(b.Wait > 0 && c.refused.requests > 0, "%s: the log does not show which requests can wait, so none does", name)
 	if c.requests > 0 {
-		r.warnIf(b.RefundOn != nil, "%s: replay refunds nothing, so requests with a status of refund_on count, too", name)
+		r.warnOfRefunds(c, name)
 		r.warnIf(len(b.Flags) > 0 && r.overridden == 0, "%s: the log has no plans, so all callers have the ordinary limit", name)
 		r.warnIf(len(b.Flags) > 0 && r.overridden > 0, "%s: the log has no plans, so callers without an override have the ordinary limit", name)
 		r.warnIf(b.Period.IsZero() && b.Window() <= resolution, "%s: timestamps with a resolution of %s are too coarse for its window of %s", name, resolution, b.Window())

@@ -11,17 +11,25 @@ import (
 	"time"
 
 	"golang.org/x/text/encoding/unicode"
+
+	"weir/internal/english"
 )
 
 const (
 	maxLine     = 128 << 10 // bytes
 	maxProblems = 5         // unreadable lines that a report shows
 	maxAdvised  = 200       // unreadable lines among which an error chooses the most telling
+
+	// A log must have a request within its first lines and bytes.
+	maxLinesBefore = 1_000_000
+	maxBytesBefore = 64 << 20
 )
 
 var (
 	errLong   = fmt.Errorf("the line has %d KiB or more", maxLine>>10)
 	errBinary = errors.New("binary data; unpack anything but gzip first")
+
+	errNoStart = fmt.Errorf("no request in its first %s lines or %d MiB", english.Number(maxLinesBefore), maxBytesBefore>>20)
 )
 
 // Log is an access log, plain or compressed with gzip.
@@ -45,16 +53,39 @@ type source struct {
 
 	latest   int64 // time of the latest entry
 	position int64 // the earlier time of the latest two, so that one wrong date does not move it
+
+	again  entry // of a line that stands for several requests
+	copies int64 // of it that are still to come
+	doubts doubts
 }
 
+// impatient is a log that fails if too much of it comes before the first request.
+type impatient struct {
+	io.Reader
+	source *source
+	read   int64
+}
+
+func (r *impatient) Read(p []byte) (int, error) {
+	if r.read > maxBytesBefore && !r.source.hasRequests() {
+		return 0, errNoStart
+	}
+	n, err := r.Reader.Read(p)
+	r.read += int64(n)
+	return n, err
+}
+
+func (s *source) hasRequests() bool { return s.entries+s.filtered > 0 }
+
 func newSource(log Log, p *parser) (*source, error) {
-	r := bufio.NewReaderSize(log, maxLine)
+	s := &source{name: printable(log.Name), parser: new(*p), resolution: time.Second}
+	r := bufio.NewReaderSize(&impatient{Reader: log, source: s}, maxLine)
 	if startsWith(r, "\x1f\x8b") {
 		plain, err := gzip.NewReader(r)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", printable(log.Name), err)
 		}
-		r = bufio.NewReaderSize(plain, maxLine)
+		r = bufio.NewReaderSize(&impatient{Reader: plain, source: s}, maxLine)
 	}
 	if startsWith(r, "\xff\xfe") || startsWith(r, "\xfe\xff") { // as PowerShell redirects output
 		r = bufio.NewReaderSize(unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewDecoder().Reader(r), maxLine)
@@ -62,7 +93,7 @@ func newSource(log Log, p *parser) (*source, error) {
 	if hasCRLineEnds(r) {
 		r = bufio.NewReaderSize(crReader{r}, maxLine)
 	}
-	s := &source{name: printable(log.Name), reader: r, parser: new(*p), resolution: time.Second}
+	s.reader = r
 	if startsWithValues(r) {
 		s.values = &valueReader{reader: r, line: 1}
 	}
@@ -76,9 +107,16 @@ func startsWith(r *bufio.Reader, magic string) bool {
 
 // next returns the next entry, or io.EOF.
 func (s *source) next() (*entry, error) {
+	if s.copies > 0 {
+		s.copies--
+		s.advance(s.again.at)
+		return new(s.again), nil
+	}
 	for {
 		line, err := s.readLine()
 		switch {
+		case err == errNoStart, s.line > maxLinesBefore && !s.hasRequests():
+			return nil, s.giveUp()
 		case err == errLong:
 			s.skip(err)
 		case err == io.EOF:
@@ -96,19 +134,25 @@ func (s *source) next() (*entry, error) {
 // parse returns the entry of a line, or counts why it has none.
 func (s *source) parse(line []byte) *entry {
 	e, err := s.parser.parse(line)
+	r := &s.parser.record
 	switch {
 	case err == nil:
 		e.source, e.line = s, s.line
 		s.advance(e.at)
+		s.doubts.add(r)
+		if s.copies = r.copies - 1; s.copies > 0 {
+			s.again = *e
+		}
 	case err == errNoRequest:
 	case err == errRepeated:
-		s.repeated++
+		s.repeated += r.copies
 	case err == errFiltered:
-		s.filtered++
+		s.filtered += r.copies
 	case bytes.IndexByte(line, 0) >= 0:
 		s.skip(errBinary)
 	default:
 		s.skip(err)
+		s.skipped += r.copies - 1
 	}
 	return e
 }
@@ -143,7 +187,7 @@ func (s *source) advance(at int64) {
 }
 
 func (s *source) skip(cause error) {
-	if s.skipped++; s.skipped <= maxProblems {
+	if s.skipped++; len(s.problems) < maxProblems {
 		s.problems = append(s.problems, problem{s.name, s.line, cause.Error()})
 	}
 	if s.entries == 0 && s.skipped <= maxAdvised {
@@ -153,13 +197,22 @@ func (s *source) skip(cause error) {
 	}
 }
 
+// giveUp returns the error for a log whose start has no request.
+func (s *source) giveUp() error {
+	err := fmt.Errorf("%s has %w; if requests follow, remove what comes before them", s.name, errNoStart)
+	if s.skipped == 0 {
+		return err
+	}
+	return fmt.Errorf("%w\nLine %d: %s", err, s.advice.line, s.advice.text)
+}
+
 // end returns io.EOF if the log has had an entry, and otherwise why not.
 func (s *source) end() error {
 	switch {
-	case s.entries+s.filtered > 0:
+	case s.hasRequests():
 		return io.EOF
 	case s.repeated > 0:
-		return fmt.Errorf("%s has no requests of clients, only error messages or calls to weir; turn on the access log", s.name)
+		return fmt.Errorf("%s has no requests of clients, only error messages, subrequests or calls to weir; turn on the access log", s.name)
 	case s.skipped == 0:
 		return fmt.Errorf("%s has no readable line: it is empty", s.name)
 	}

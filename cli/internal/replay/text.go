@@ -20,7 +20,7 @@ func (r *Report) String() string {
 		fmt.Fprintf(w, "Left out by path or host: %s\n", english.Plural(r.Filtered, "request"))
 	}
 	if r.Repeated > 0 {
-		fmt.Fprintf(w, "Left out as error messages or calls to weir: %s\n", english.Plural(r.Repeated, "line"))
+		fmt.Fprintf(w, "Left out as error messages, subrequests or calls to weir: %s\n", english.Plural(r.Repeated, "line"))
 	}
 	r.writeImpact(w, "Refused", &r.Refusals)
 	if r.NewlyRefused != nil {

@@ -26,6 +26,26 @@ func inWholeSeconds(stamp string) bool {
 	return !strings.ContainsAny(stamp, ".,") && (strings.Contains(stamp, ":") || len(stamp) <= 10)
 }
 
+// setDuration reports whether text is a duration.
+func (r *record) setDuration(text string, unit time.Duration) bool {
+	d, ok := parseDuration(text, unit)
+	if ok {
+		r.duration = d
+		r.mayBeEnd = false
+	}
+	return ok
+}
+
+var units = map[string]time.Duration{"s": time.Second, "ms": time.Millisecond, "us": time.Microsecond, "ns": time.Nanosecond}
+
+func hasUnit(duration string) bool { return strings.HasSuffix(duration, "s") }
+
+func isDigit(c byte) bool { return '0' <= c && c <= '9' }
+
+func isWholeNumber(text string) bool {
+	return !strings.ContainsFunc(text, func(c rune) bool { return c < '0' || c > '9' })
+}
+
 // parseDuration reads a number of units, or a duration such as 20ms.
 func parseDuration(text string, unit time.Duration) (time.Duration, bool) {
 	if n, err := strconv.ParseFloat(text, 64); err == nil {

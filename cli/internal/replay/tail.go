@@ -1,0 +1,110 @@
+package replay
+
+import (
+	"cmp"
+	"strings"
+	"time"
+)
+
+// setTail reads the fields after the user agent in the combined format. unit is that of --duration-unit, or 0.
+func (r *record) setTail(tail string, unit time.Duration) {
+	if isTraefiks(tail) { // it logs the arrival, and X-Forwarded-For in place of the peer
+		r.mayBeEnd = false
+		r.hasHeader = true
+		r.needsHop = strings.Contains(r.address, ",")
+		return
+	}
+	if r.forwarded == "" {
+		r.forwarded = unmarkedHeader(tail)
+	}
+	for tail != "" {
+		var word string
+		word, tail = cutWord(tail)
+		if header, ok := markedHeader(word); ok {
+			r.forwarded = header
+			continue
+		}
+		name, value, named := strings.Cut(word, "=")
+		if !named {
+			name, value = "", word
+		}
+		value = strings.Trim(value, `"`)
+		if r.mayBeEnd && (name == "" || name == "rt" || name == "request_time") {
+			r.setTailDuration(value, tail, unit)
+		}
+		if r.host == "" && (name == "" || name == "host") && isHost(value) {
+			r.host = value
+		}
+	}
+}
+
+// isTraefiks reports whether a tail is like this one: 7 "router" "server" 20ms.
+func isTraefiks(tail string) bool {
+	start, ok := strings.CutSuffix(tail, "ms")
+	return ok && strings.Contains(start, `" "`) && isDigit(start[0]) && isDigit(start[len(start)-1])
+}
+
+// setTailDuration reads a word that may be a duration. Its unit may be the first word of the rest, as in morgan's 154.507 ms.
+func (r *record) setTailDuration(word, rest string, unit time.Duration) {
+	if word == "" || !isDigit(word[0]) {
+		return
+	}
+	next, _, _ := strings.Cut(rest, " ")
+	next = strings.TrimSuffix(next, `"`)
+	dot := strings.IndexByte(word, '.')
+	switch {
+	case hasUnit(word):
+		r.setDuration(word, 0)
+	case hasUnit(next) && units[next] != 0:
+		r.setDuration(word, units[next])
+	case dot > 0 && dot == len(word)-4: // nginx writes seconds with three decimals
+		r.unitAssumed = r.setDuration(word, cmp.Or(unit, time.Second)) && unit == 0
+	}
+}
+
+// cutWord cuts text at the first space that follows no comma, so that a list stays whole.
+func cutWord(text string) (word, rest string) {
+	for i := 1; i < len(text); i++ {
+		if text[i] == ' ' && text[i-1] != ',' {
+			return text[:i], strings.TrimLeft(text[i:], " ")
+		}
+	}
+	return text, ""
+}
+
+// unmarkedHeader returns X-Forwarded-For if it is the first quoted field, or the last field.
+func unmarkedHeader(tail string) string {
+	first, _ := quotedField(tail, 0)
+	if first == "-" || isAddressList(first) {
+		return present(first)
+	}
+	last, isQuoted := strings.CutSuffix(tail, `"`)
+	last = last[strings.LastIndexByte(last, '"')+1:]
+	for rest := last; !isQuoted && rest != ""; {
+		last, rest = cutWord(rest)
+	}
+	if isAddressList(last) && !hasPort(last) { // an upstream has one
+		return strings.TrimSpace(last)
+	}
+	return ""
+}
+
+// markedHeader returns X-Forwarded-For if a word has it under its name, as in xff=192.0.2.1, or in parentheses.
+// The header is empty if the request had none.
+func markedHeader(word string) (header string, ok bool) {
+	if word[0] == '(' && word[len(word)-1] == ')' {
+		header = word[1 : len(word)-1]
+		return present(header), header == "-" || isAddressList(header) && !hasPort(header)
+	}
+	name, header, named := strings.Cut(word, "=")
+	if !named || !isHeaderName(name) {
+		return "", false
+	}
+	header = strings.Trim(header, `"`)
+	return present(header), header == "-" || isAddressList(header)
+}
+
+func isHeaderName(name string) bool {
+	name = strings.ToLower(name)
+	return name == "xff" || strings.Contains(name, "forwarded") && strings.HasSuffix(name, "for")
+}

@@ -1,0 +1,210 @@
+package cli
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// replayCase is a log in which one visitor sends 30 logins within three seconds, unless it says otherwise.
+type replayCase struct {
+	name   string
+	line   string // see loginLog
+	hops   int
+	bucket string // further fields
+	flags  string
+	want   string // exit status, and the requests, refusals and callers of the report
+	says   string // part of a warning or of the error; if it begins with !, of none
+}
+
+// loginLog repeats a line 30 times. In it, NUM counts, SLOW is between 50 and 949, and CLF, ISO and UNIX are the time.
+func loginLog(line string) string {
+	if strings.HasSuffix(line, "\n") {
+		return line
+	}
+	var log strings.Builder
+	for i := range 30 {
+		strings.NewReplacer(
+			"NUM", fmt.Sprint(i+1), "SLOW", fmt.Sprint(50+i*377%900), "CLF", fmt.Sprintf("[01/Jan/2026:12:00:0%d +0000]", i/10),
+			"ISO", fmt.Sprintf("2026-01-01T12:00:0%d.%d00Z", i/10, i%10), "UNIX", fmt.Sprintf("176726880%d.%d", i/10, i%10),
+		).WriteString(&log, line+"\n")
+	}
+	return log.String()
+}
+
+func checkReplays(t *testing.T, cases []replayCase) {
+	t.Parallel()
+	for _, c := range cases {
+		t.Run(c.name, func(t *testing.T) {
+			rules := writeLimits(t, fmt.Sprintf("version: 1\nclient_ip: {trusted_hops: %d}\nbuckets: {login: {limit: 10, %s}}\n"+
+				"routes: {POST /login: [login]}", max(c.hops, 1), cmp.Or(c.bucket, "window: 1m")))
+			log := filepath.Join(t.TempDir(), "log")
+			if err := os.WriteFile(log, []byte(loginLog(c.line)), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			status, stdout, stderr := command(append([]string{"replay", "--json", "--max-refused=1%", "--policy", rules, log}, strings.Fields(c.flags)...)...)
+			var r struct{ Requests, Refused, Callers int }
+			json.Unmarshal([]byte(stdout), &r) // there is no report after some errors
+			got := fmt.Sprintf("%d: %d requests, %d refused, %d callers", status, r.Requests, r.Refused, r.Callers)
+			text, absent := strings.CutPrefix(c.says, "!")
+			if !strings.HasPrefix(got, c.want) || strings.Contains(stdout+stderr, text) == absent {
+				t.Errorf("got %s, want %s and %q in\n%s%s", got, c.want, c.says, stdout, stderr)
+			}
+		})
+	}
+}
+
+const (
+	oneVisitor   = "1: 30 requests, 20 refused, 1 callers"
+	manyVisitors = "0: 30 requests, 0 refused, 30 callers"
+	noneRefused  = "0: 30 requests, 0 refused, 1 callers"
+
+	loggedLogin   = `CLF "POST /login HTTP/1.1" 200 5 "-" "curl/8"`
+	directLogin   = `192.0.2.1 - - ` + loggedLogin
+	balancedLogin = `10.0.0.9 - - ` + loggedLogin
+	haproxyLogin  = `10.0.0.9:4711 [01/Jan/2026:12:00:00.000] web app/one 0/0/1/1/2 200 5 - - ---- 1/1/0/0/0 0/0 `
+)
+
+func caddyLogin(client, header, duration string) string {
+	return `{"ts":UNIX,"duration":` + duration + `,"status":200,"request":{"remote_ip":"10.0.0.9","client_ip":"` + client +
+		`","method":"POST","uri":"/login","headers":{"X-Forwarded-For":["` + header + `"]}}}`
+}
+
+func TestReplayFindsTheVisitorAsANodeDoes(t *testing.T) {
+	const forged, flag = "203.0.113.NUM, 192.0.2.1", "--forwarded-for"
+	const traefik = ` - - ` + loggedLogin + ` NUM "app@file" "http://10.0.0.5" 2ms`
+	const traefikJSON = `{"StartUTC":"ISO","RequestMethod":"POST","RequestPath":"/login","ClientAddr":"10.0.0.9:4711","ClientHost":"`
+	const envoy = `[ISO] "POST /login HTTP/1.1" 200 - 0 5 9 8 "` + forged + `,10.0.0.9" "curl/8" "id" "example.org" "10.0.0.5:80"`
+	checkReplays(t, []replayCase{
+		{name: "Caddy", line: caddyLogin("10.0.0.9", forged, "0.002"), hops: 2, flags: flag, want: oneVisitor},
+		{name: "Caddy without the flag", line: caddyLogin("203.0.113.NUM", forged, "0.002"), hops: 2, want: oneVisitor},
+		{name: "Caddy behind two", line: caddyLogin("10.0.0.9", forged+", 10.0.1.NUM", "0.002"), hops: 3, flags: flag, want: oneVisitor},
+		{name: "Caddy, many", line: caddyLogin("10.0.0.9", "192.0.2.NUM", "0.002"), hops: 2, want: manyVisitors, says: "!" + flag},
+		{name: "Caddy alone", line: caddyLogin("10.0.0.9", forged, "0.002"), want: oneVisitor, says: "!raise client_ip"},
+		{name: "Caddy, too few hops", line: caddyLogin("192.0.2.NUM", "192.0.2.NUM", "0.002"), want: manyVisitors, says: "raise client_ip"},
+		{name: "Traefik", line: forged + traefik, hops: 2, want: oneVisitor, says: "!raise client_ip"},
+		{name: "Traefik, many", line: "192.0.2.NUM" + traefik, hops: 2, flags: flag, want: manyVisitors},
+		{name: "Traefik, too few hops", line: forged + traefik, want: oneVisitor, says: "raise client_ip"},
+		{name: "Traefik's JSON", line: traefikJSON + forged + `"}`, hops: 2, want: oneVisitor},
+		{name: "nginx", line: balancedLogin + ` "` + forged + `"`, hops: 2, flags: flag, want: oneVisitor},
+		{name: "nginx with one hop", line: balancedLogin + ` "` + forged + `"`, flags: flag, want: oneVisitor},
+		{name: "too many hops", line: balancedLogin + ` "192.0.2.NUM"`, hops: 3, flags: flag, want: "2:", says: "30 requests not decided"},
+		{name: "HAProxy", line: haproxyLogin + `{` + forged + `} "POST /login HTTP/1.1"`, hops: 2, flags: flag, want: oneVisitor},
+		{name: "Envoy", line: envoy, hops: 2, flags: flag, want: oneVisitor},
+		{name: "Envoy's JSON", line: `{"start_time":"ISO","method":"POST","path":"/login","x_forwarded_for":"` + forged + `,10.0.0.9"}`, hops: 2, want: oneVisitor},
+	})
+}
+
+func TestReplayReadsTheHeaderOrFails(t *testing.T) {
+	var cases []replayCase
+	for _, format := range []string{
+		balancedLogin + ` xff=LIST`, balancedLogin + ` xff=LIST rt=0.002`, balancedLogin + ` host="example.org" x_forwarded_for="LIST" to="10.0.0.5"`,
+		balancedLogin + ` (LIST) 0.002`, balancedLogin + ` 0.002 LIST`, `10.0.0.9 (LIST) - - ` + loggedLogin, `10.0.0.9 xff=LIST - - ` + loggedLogin,
+	} {
+		for _, list := range []string{"192.0.2.NUM", "203.0.113.1, 192.0.2.NUM"} {
+			line := strings.Replace(format, "LIST", list, 1)
+			cases = append(cases, replayCase{name: line, line: line, hops: 2, flags: "--forwarded-for", want: manyVisitors})
+		}
+	}
+	for _, line := range []string{
+		balancedLogin, balancedLogin + ` "-"`, balancedLogin + ` "example.org" xff=- 10.0.0.5`, haproxyLogin + `"POST /login HTTP/1.1"`,
+		caddyLogin("10.0.0.9", "", "0.002"),
+		`{"StartUTC":"ISO","RequestMethod":"POST","RequestPath":"/login","ClientAddr":"10.0.0.9:4711","ClientHost":"10.0.0.9"}`,
+	} {
+		cases = append(cases, replayCase{name: line, line: line, flags: "--forwarded-for", want: "2:", says: "no line has X-Forwarded-For"})
+	}
+	checkReplays(t, append(cases, replayCase{
+		name: "half", line: balancedLogin + "\n" + balancedLogin + ` "192.0.2.NUM"`, flags: "--forwarded-for",
+		want: "1: 60 requests, 20 refused, 31 callers", says: "50% of the requests have no X-Forwarded-For",
+	}))
+}
+
+func TestReplayRespectsTheUnitOfDurations(t *testing.T) {
+	const doubt = "unit is in doubt"
+	caddy := func(duration string) string { return caddyLogin("10.0.0.9", "", duration) }
+	checkReplays(t, []replayCase{
+		{name: "morgan", line: directLogin + " SLOW.507 ms", want: oneVisitor, says: "!duration"},
+		{name: "morgan with fields", line: directLogin + ` "-" "example.org" - SLOW.507 ms`, want: oneVisitor, says: "!duration"},
+		{name: "a suffix", line: directLogin + " rt=SLOWms", want: oneVisitor, says: "!duration"},
+		{name: "nginx", line: directLogin + " 0.SLOW", want: oneVisitor, says: "!" + doubt},
+		{name: "no unit", line: directLogin + " SLOW.507", want: "2:", says: "sorted log out of order, so their " + doubt},
+		{name: "no advice to reorder", line: directLogin + " SLOW.507", want: "2:", says: "!--reorder"},
+		{name: "reordered", line: directLogin + " SLOW.507", flags: "--reorder=1h", want: "2: 30 requests, 0 refused", says: doubt},
+		{name: "said to be ms", line: directLogin + " SLOW.507", flags: "--duration-unit=ms", want: oneVisitor, says: "!" + doubt},
+		{name: "said to be slow", line: directLogin + " SLOW.507", flags: "--duration-unit=s --reorder=1h", want: noneRefused, says: "!" + doubt},
+		{name: "no such unit", line: directLogin, flags: "--duration-unit=h", want: "2:", says: "write s, ms, us or ns"},
+		{name: "Caddy in ms", line: caddy("SLOW"), want: oneVisitor, says: doubt},
+		{name: "Caddy in ns", line: caddy("SLOW000"), want: oneVisitor, says: doubt},
+		{name: "Caddy, said", line: caddy("SLOW"), flags: "--duration-unit=ms", want: oneVisitor, says: "!duration"},
+		{name: "Caddy's text", line: caddy(`"SLOW.5ms"`), want: oneVisitor, says: "!duration"},
+		{name: "a named field", line: caddy("SLOW"), flags: "--duration-field=duration --reorder=1h", want: "2:", says: doubt},
+	})
+}
+
+func TestReplayCountsEachRequestOfAVisitorOnce(t *testing.T) {
+	const syslog, visit = "Jan  1 12:00:00 web1 nginx: ", `{"EdgeStartTimestamp":"ISO","ClientIP":"192.0.2.1","ClientRequestMethod":"POST","ClientRequestURI":"/login"`
+	line := strings.Replace(directLogin, "CLF", "[01/Jan/2026:12:00:00 +0000]", 1)
+	after := func(text string) string { return syslog + line + "\n" + syslog + text + "\n" }
+	worker := func(own, sub string) string { return visit + "," + own + "}\n" + visit + "," + sub + "}" }
+	checkReplays(t, []replayCase{
+		{name: "rsyslog", line: after("message repeated 99 times: [ " + line + "]"), want: "1: 100 requests, 90 refused, 1 callers"},
+		{name: "cut", line: after("message repeated 99 times: [ " + line[:50] + "]"), want: "2: 1 requests", says: "99 of 100 lines"},
+		{name: "without the line", line: after("last message repeated 99 times"), want: "2: 1 requests", says: "99 of 100 lines"},
+		{name: "endless", line: after("message repeated 99999999999 times: [ " + line + "]"), want: "0: 1 requests", says: "more than 1,000,000 times"},
+		{name: "in a user agent", line: syslog + strings.Replace(directLogin, "curl/8", "message repeated 9 times: [", 1) + " [a]", want: oneVisitor},
+		{name: "WorkerSubrequest", line: worker(`"WorkerSubrequest":false`, `"WorkerSubrequest":true`), want: oneVisitor, says: "!Workers"},
+		{name: "ClientRequestSource", line: worker(`"ClientRequestSource":"eyeball"`, `"ClientRequestSource":"edgeWorkerFetch"`), want: oneVisitor},
+		{name: "ParentRayID", line: worker(`"ParentRayID":"00"`, `"ParentRayID":"8a1b2c3d4e5f6a70"`), want: oneVisitor},
+		{name: "no sender", line: visit + "}", want: oneVisitor, says: "subrequests of Cloudflare's Workers count as visits"},
+	})
+}
+
+func TestReplayTakesOnlyAUserForAnAccount(t *testing.T) {
+	const traefik = `{"StartUTC":"ISO","RequestMethod":"POST","RequestPath":"/login","ClientHost":"192.0.2.1","ClientUsername":"uNUM","DownstreamStatus":401}`
+	checkReplays(t, []replayCase{
+		{name: "wrong passwords", line: "192.0.2.1 - uNUM " + strings.Replace(loggedLogin, "200", "401", 1), want: oneVisitor},
+		{name: "wrong passwords at Traefik", line: traefik, want: oneVisitor},
+		{name: "right passwords", line: "192.0.2.1 - uNUM " + loggedLogin, want: manyVisitors},
+		{name: "a host after no user", line: "192.0.2.NUM - - example.org " + loggedLogin, flags: "--host=example.org", want: manyVisitors},
+		{name: "a short host", line: "192.0.2.NUM - - localhost " + loggedLogin, want: manyVisitors},
+		{name: "a host after a user", line: "192.0.2.NUM - ann wNUM.example.org " + loggedLogin, want: oneVisitor},
+		{name: "a name with a space", line: "192.0.2.1 - ann NUM " + loggedLogin, want: manyVisitors},
+		{name: "a user or a host", line: "192.0.2.NUM - example.org " + loggedLogin, want: oneVisitor, says: "if that is a host, pass --ignore-accounts"},
+	})
+}
+
+func TestReplayRefundsByTheLoggedStatus(t *testing.T) {
+	const own = `{"t":UNIX,"m":"POST","p":"/login","a":"192.0.2.1","code":200}`
+	const fields, refunds = "--time-field=t --method-field=m --path-field=p --address-field=a", "window: 1m, refund_on: [200, 4xx]"
+	with := func(status string) string { return strings.Replace(directLogin, "200", status, 1) }
+	cases := []replayCase{
+		{name: "a class", line: with("404"), bucket: refunds, want: noneRefused, says: "login: refunded 30 requests by status"},
+		{name: "another status", line: with("302"), bucket: refunds, want: oneVisitor, says: "!refund"},
+		{name: "the visitor has left", line: with("499"), bucket: refunds, want: oneVisitor},
+		{name: "refused already", line: with("429"), bucket: refunds, want: oneVisitor},
+		{name: "a refusal refunds nothing", line: with("302") + "\n" + with("200"), bucket: refunds, want: "1: 60 requests, 41 refused"},
+		{name: "all in progress", line: directLogin + " 4.000", bucket: refunds, want: oneVisitor},
+		{name: "handler", line: directLogin, bucket: "window: 1m, refund_on: [handler]", want: oneVisitor, says: "what handlers refund"},
+		{name: "no status", line: own, bucket: refunds, flags: fields, want: oneVisitor, says: "10 requests whose status is missing"},
+		{name: "a named status", line: own, bucket: refunds, flags: fields + " --status-field=code", want: noneRefused},
+	}
+	for _, kind := range []string{"period: day", "window: 1m, block_for: 1h", "fixed: 1m", "rolling: 1m"} {
+		cases = append(cases, replayCase{name: kind, line: directLogin, bucket: kind + ", refund_on: [200]", want: noneRefused})
+	}
+	for _, line := range []string{
+		caddyLogin("10.0.0.9", "", "0.002"), haproxyLogin + `"POST /login HTTP/1.1"`,
+		`[ISO] "POST /login HTTP/1.1" 200 - 0 5 9 8 "192.0.2.1" "curl/8" "id" "example.org" "10.0.0.5:80"`,
+		`ISO lb 192.0.2.1:4711 10.0.0.5:80 0.1 0.1 0.1 200 200 0 31 "POST http://example.org:80/login HTTP/1.1"`,
+		`{"start_time":"ISO","method":"POST","path":"/login","x_forwarded_for":"192.0.2.1","response_code":200}`,
+		`{"EdgeStartTimestamp":"ISO","ClientIP":"192.0.2.1","ClientRequestMethod":"POST","ClientRequestURI":"/login","EdgeResponseStatus":200}`,
+		`{"timestamp":"ISO","httpRequest":{"remoteIp":"192.0.2.1","requestMethod":"POST","requestUrl":"/login","status":200}}`,
+		"#Fields: time c-ip cs-method cs-uri-stem sc-status\nUNIX 192.0.2.1 POST /login 200",
+	} {
+		cases = append(cases, replayCase{name: line, line: line, bucket: refunds, want: noneRefused})
+	}
+	checkReplays(t, cases)
+}
