@@ -52,7 +52,10 @@ func lastOf(list string) string { return strings.TrimSpace(list[strings.LastInde
 
 // isAddressList reports whether text is an IP address, or a list that ends with one. Clients can invent the others.
 func isAddressList(text string) bool {
-	if text = clientip.Trim(lastOf(text)); !strings.ContainsAny(text, ".:") {
+	text = lastOf(text)
+	if strings.Contains(text, ":") || strings.HasPrefix(text, "[") {
+		text = clientip.Trim(text)
+	} else if !strings.Contains(text, ".") {
 		return false
 	}
 	_, err := netip.ParseAddr(text)

@@ -99,7 +99,7 @@ func (r *record) cutHost(user string) string {
 func (r *record) pickAddress(text string) string {
 	var list, peer, last string
 	for word := range strings.FieldsSeq(strings.ReplaceAll(text, ", ", ",")) {
-		if header, ok := markedHeader(word); ok {
+		if header, ok := markedHeader(cutName(word)); ok {
 			r.forwarded = header
 			continue
 		}
@@ -119,18 +119,29 @@ func (r *record) pickAddress(text string) string {
 
 // quotedField returns the quoted field with index n and the text after it, or nothing.
 func quotedField(text string, n int) (field, rest string) {
-	for i, start, quotes := 0, 0, 0; i < len(text); i++ {
-		switch text[i] {
-		case '\\':
-			i++
-		case '"':
-			if quotes == 2*n+1 {
-				return text[start:i], text[i+1:]
-			}
-			start, quotes = i+1, quotes+1
+	for range 2*n + 2 {
+		end := indexQuote(text)
+		if end < 0 {
+			return "", ""
 		}
+		field, text = text[:end], text[end+1:]
 	}
-	return "", ""
+	return field, text
+}
+
+// indexQuote returns the index of the first quote that no backslash escapes, or -1.
+func indexQuote(text string) int {
+	for from := 0; ; {
+		i := strings.IndexByte(text[from:], '"')
+		if i < 0 {
+			return -1
+		}
+		before := text[from : from+i]
+		if backslashes := len(before) - len(strings.TrimRight(before, `\`)); backslashes%2 == 0 {
+			return from + i
+		}
+		from += i + 1
+	}
 }
 
 // unescape decodes the escapes of nginx and Apache, such as \x22 and \".

@@ -38,13 +38,38 @@ type extractor struct {
 
 type field struct {
 	name     string
-	value    string            // in the latest line
-	seen     bool              // in any line
-	whole    bool              // if it is an object, its value is its JSON
-	isObject bool              // value is such JSON
-	members  map[string]*field // the fields below it, at any depth
+	value    string     // in the latest line
+	seen     bool       // in any line
+	whole    bool       // if it is an object, its value is its JSON
+	isObject bool       // value is such JSON
+	members  [][]member // the fields below it, at any depth, by the length of their keys
 
 	mayBeBoolean bool // true and false are values
+}
+
+type member struct {
+	key string
+	*field
+}
+
+func (f *field) addMember(key string, below *field) {
+	for len(f.members) <= len(key) {
+		f.members = append(f.members, nil)
+	}
+	f.members[len(key)] = append(f.members[len(key)], member{key, below})
+}
+
+// member returns the field below f with that key, or nil. It is faster than a map.
+func (f *field) member(key string) *field {
+	if len(key) >= len(f.members) {
+		return nil
+	}
+	for _, m := range f.members[len(key)] {
+		if m.key == key {
+			return m.field
+		}
+	}
+	return nil
 }
 
 func newExtractor(names []string) *extractor {
@@ -63,10 +88,10 @@ func (x *extractor) field(name string) *field {
 	f := &field{name: name}
 	x.fields = append(x.fields, f)
 	x.named[name] = f
-	set(&x.root.members, name, f)
+	x.root.addMember(name, f)
 	for i, c := range name {
 		if c == '.' {
-			set(&x.field(name[:i]).members, name[i+1:], f)
+			x.field(name[:i]).addMember(name[i+1:], f)
 		}
 	}
 	return f
@@ -119,7 +144,7 @@ func (f *field) readMembers(d *jsontext.Decoder) error {
 		if token.Kind() != '"' {
 			return err
 		}
-		if member := f.members[token.String()]; member != nil {
+		if member := f.member(token.String()); member != nil {
 			err = member.read(d)
 		} else {
 			_, err = d.ReadValue()

@@ -20,15 +20,11 @@ func (r *record) setTail(tail string, unit time.Duration) {
 	for tail != "" {
 		var word string
 		word, tail = cutWord(tail)
-		if header, ok := markedHeader(word); ok {
+		name, value := cutName(word)
+		if header, ok := markedHeader(name, value); ok {
 			r.forwarded = header
 			continue
 		}
-		name, value, named := strings.Cut(word, "=")
-		if !named {
-			name, value = "", word
-		}
-		value = strings.Trim(value, `"`)
 		if r.mayBeEnd && (name == "" || name == "rt" || name == "request_time") {
 			r.setTailDuration(value, tail, unit)
 		}
@@ -62,6 +58,14 @@ func (r *record) setTailDuration(word, rest string, unit time.Duration) {
 	}
 }
 
+// cutName cuts a word at its equals sign, if it has one, and removes the quotes of the value.
+func cutName(word string) (name, value string) {
+	if i := strings.IndexByte(word, '='); i >= 0 {
+		name, word = word[:i], word[i+1:]
+	}
+	return name, strings.Trim(word, `"`)
+}
+
 // cutWord cuts text at the first space that follows no comma, so that a list stays whole.
 func cutWord(text string) (word, rest string) {
 	for i := 1; i < len(text); i++ {
@@ -91,20 +95,21 @@ func unmarkedHeader(tail string) string {
 
 // markedHeader returns X-Forwarded-For if a word has it under its name, as in xff=192.0.2.1, or in parentheses.
 // The header is empty if the request had none.
-func markedHeader(word string) (header string, ok bool) {
-	if word[0] == '(' && word[len(word)-1] == ')' {
-		header = word[1 : len(word)-1]
+func markedHeader(name, value string) (header string, ok bool) {
+	switch {
+	case name != "":
+		return present(value), isHeaderName(name) && (value == "-" || isAddressList(value))
+	case strings.HasPrefix(value, "(") && strings.HasSuffix(value, ")"):
+		header = value[1 : len(value)-1]
 		return present(header), header == "-" || isAddressList(header) && !hasPort(header)
 	}
-	name, header, named := strings.Cut(word, "=")
-	if !named || !isHeaderName(name) {
-		return "", false
-	}
-	header = strings.Trim(header, `"`)
-	return present(header), header == "-" || isAddressList(header)
+	return "", false
 }
 
 func isHeaderName(name string) bool {
+	if len(name) < len("forwardedfor") {
+		return strings.EqualFold(name, "xff")
+	}
 	name = strings.ToLower(name)
-	return name == "xff" || strings.Contains(name, "forwarded") && strings.HasSuffix(name, "for")
+	return strings.Contains(name, "forwarded") && strings.HasSuffix(name, "for")
 }

@@ -16,14 +16,15 @@ func (p *parser) arrival(r *record) (int64, error) {
 	if err != nil || r.duration == 0 {
 		return at, err
 	}
-	if inWholeSeconds(r.stamp) { // the result is no finer than that
+	if at%int64(time.Second) == 0 && inWholeSeconds(r.stamp) { // the result is no finer than that
 		r.duration = r.duration.Round(time.Second)
 	}
 	return max(at-int64(r.duration), 0), nil
 }
 
 func inWholeSeconds(stamp string) bool {
-	return !strings.ContainsAny(stamp, ".,") && (strings.Contains(stamp, ":") || len(stamp) <= 10)
+	hasFraction := strings.Contains(stamp, ".") || strings.Contains(stamp, ",")
+	return !hasFraction && (strings.Contains(stamp, ":") || len(stamp) <= 10)
 }
 
 // setDuration reports whether text is a duration.
