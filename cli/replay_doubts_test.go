@@ -46,7 +46,8 @@ func checkReplays(t *testing.T, cases []replayCase) {
 			if err := os.WriteFile(log, []byte(loginLog(c.line)), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			status, stdout, stderr := command(append([]string{"replay", "--json", "--max-refused=1%", "--policy", rules, log}, strings.Fields(c.flags)...)...)
+			args := []string{"replay", "--json", "--max-refused=1%", "--policy", rules, log}
+			status, stdout, stderr := command(append(args, strings.Fields(c.flags)...)...)
 			var r struct{ Requests, Refused, Callers int }
 			json.Unmarshal([]byte(stdout), &r) // there is no report after some errors
 			got := fmt.Sprintf("%d: %d requests, %d refused, %d callers", status, r.Requests, r.Refused, r.Callers)
@@ -95,15 +96,20 @@ func TestReplayFindsTheVisitorAsANodeDoes(t *testing.T) {
 		{name: "too many hops", line: balancedLogin + ` "192.0.2.NUM"`, hops: 3, flags: flag, want: "2:", says: "30 requests not decided"},
 		{name: "HAProxy", line: haproxyLogin + `{` + forged + `} "POST /login HTTP/1.1"`, hops: 2, flags: flag, want: oneVisitor},
 		{name: "Envoy", line: envoy, hops: 2, flags: flag, want: oneVisitor},
-		{name: "Envoy's JSON", line: `{"start_time":"ISO","method":"POST","path":"/login","x_forwarded_for":"` + forged + `,10.0.0.9"}`, hops: 2, want: oneVisitor},
+		{
+			name: "Envoy's JSON", line: `{"start_time":"ISO","method":"POST","path":"/login","x_forwarded_for":"` + forged + `,10.0.0.9"}`, hops: 2,
+			want: oneVisitor,
+		},
 	})
 }
 
 func TestReplayReadsTheHeaderOrFails(t *testing.T) {
 	var cases []replayCase
 	for _, format := range []string{
-		balancedLogin + ` xff=LIST`, balancedLogin + ` xff=LIST rt=0.002`, balancedLogin + ` host="example.org" x_forwarded_for="LIST" to="10.0.0.5"`,
-		balancedLogin + ` (LIST) 0.002`, balancedLogin + ` 0.002 LIST`, `10.0.0.9 (LIST) - - ` + loggedLogin, `10.0.0.9 xff=LIST - - ` + loggedLogin,
+		balancedLogin + ` xff=LIST`, balancedLogin + ` xff=LIST rt=0.002`,
+		balancedLogin + ` host="example.org" x_forwarded_for="LIST" to="10.0.0.5"`,
+		balancedLogin + ` (LIST) 0.002`, balancedLogin + ` 0.002 LIST`,
+		`10.0.0.9 (LIST) - - ` + loggedLogin, `10.0.0.9 xff=LIST - - ` + loggedLogin,
 	} {
 		for _, list := range []string{"192.0.2.NUM", "203.0.113.1, 192.0.2.NUM"} {
 			line := strings.Replace(format, "LIST", list, 1)
@@ -135,7 +141,10 @@ func TestReplayRespectsTheUnitOfDurations(t *testing.T) {
 		{name: "no advice to reorder", line: directLogin + " SLOW.507", want: "2:", says: "!--reorder"},
 		{name: "reordered", line: directLogin + " SLOW.507", flags: "--reorder=1h", want: "2: 30 requests, 0 refused", says: doubt},
 		{name: "said to be ms", line: directLogin + " SLOW.507", flags: "--duration-unit=ms", want: oneVisitor, says: "!" + doubt},
-		{name: "said to be slow", line: directLogin + " SLOW.507", flags: "--duration-unit=s --reorder=1h", want: noneRefused, says: "!" + doubt},
+		{
+			name: "said to be slow", line: directLogin + " SLOW.507", flags: "--duration-unit=s --reorder=1h",
+			want: noneRefused, says: "!" + doubt,
+		},
 		{name: "no such unit", line: directLogin, flags: "--duration-unit=h", want: "2:", says: "write s, ms, us or ns"},
 		{name: "Caddy in ms", line: caddy("SLOW"), want: oneVisitor, says: doubt},
 		{name: "Caddy in ns", line: caddy("SLOW000"), want: oneVisitor, says: doubt},
@@ -146,7 +155,8 @@ func TestReplayRespectsTheUnitOfDurations(t *testing.T) {
 }
 
 func TestReplayCountsEachRequestOfAVisitorOnce(t *testing.T) {
-	const syslog, visit = "Jan  1 12:00:00 web1 nginx: ", `{"EdgeStartTimestamp":"ISO","ClientIP":"192.0.2.1","ClientRequestMethod":"POST","ClientRequestURI":"/login"`
+	const syslog = "Jan  1 12:00:00 web1 nginx: "
+	const visit = `{"EdgeStartTimestamp":"ISO","ClientIP":"192.0.2.1","ClientRequestMethod":"POST","ClientRequestURI":"/login"`
 	line := strings.Replace(directLogin, "CLF", "[01/Jan/2026:12:00:00 +0000]", 1)
 	after := func(text string) string { return syslog + line + "\n" + syslog + text + "\n" }
 	worker := func(own, sub string) string { return visit + "," + own + "}\n" + visit + "," + sub + "}" }
@@ -154,17 +164,27 @@ func TestReplayCountsEachRequestOfAVisitorOnce(t *testing.T) {
 		{name: "rsyslog", line: after("message repeated 99 times: [ " + line + "]"), want: "1: 100 requests, 90 refused, 1 callers"},
 		{name: "cut", line: after("message repeated 99 times: [ " + line[:50] + "]"), want: "2: 1 requests", says: "99 of 100 lines"},
 		{name: "without the line", line: after("last message repeated 99 times"), want: "2: 1 requests", says: "99 of 100 lines"},
-		{name: "endless", line: after("message repeated 99999999999 times: [ " + line + "]"), want: "0: 1 requests", says: "more than 1,000,000 times"},
-		{name: "in a user agent", line: syslog + strings.Replace(directLogin, "curl/8", "message repeated 9 times: [", 1) + " [a]", want: oneVisitor},
+		{
+			name: "endless", line: after("message repeated 99999999999 times: [ " + line + "]"),
+			want: "0: 1 requests", says: "more than 1,000,000 times",
+		},
+		{
+			name: "in a user agent", line: syslog + strings.Replace(directLogin, "curl/8", "message repeated 9 times: [", 1) + " [a]",
+			want: oneVisitor,
+		},
 		{name: "WorkerSubrequest", line: worker(`"WorkerSubrequest":false`, `"WorkerSubrequest":true`), want: oneVisitor, says: "!Workers"},
-		{name: "ClientRequestSource", line: worker(`"ClientRequestSource":"eyeball"`, `"ClientRequestSource":"edgeWorkerFetch"`), want: oneVisitor},
+		{
+			name: "ClientRequestSource", line: worker(`"ClientRequestSource":"eyeball"`, `"ClientRequestSource":"edgeWorkerFetch"`),
+			want: oneVisitor,
+		},
 		{name: "ParentRayID", line: worker(`"ParentRayID":"00"`, `"ParentRayID":"8a1b2c3d4e5f6a70"`), want: oneVisitor},
 		{name: "no sender", line: visit + "}", want: oneVisitor, says: "subrequests of Cloudflare's Workers count as visits"},
 	})
 }
 
 func TestReplayTakesOnlyAUserForAnAccount(t *testing.T) {
-	const traefik = `{"StartUTC":"ISO","RequestMethod":"POST","RequestPath":"/login","ClientHost":"192.0.2.1","ClientUsername":"uNUM","DownstreamStatus":401}`
+	const traefik = `{"StartUTC":"ISO","RequestMethod":"POST","RequestPath":"/login","ClientHost":"192.0.2.1","ClientUsername":"uNUM",` +
+		`"DownstreamStatus":401}`
 	checkReplays(t, []replayCase{
 		{name: "wrong passwords", line: "192.0.2.1 - uNUM " + strings.Replace(loggedLogin, "200", "401", 1), want: oneVisitor},
 		{name: "wrong passwords at Traefik", line: traefik, want: oneVisitor},
@@ -173,7 +193,10 @@ func TestReplayTakesOnlyAUserForAnAccount(t *testing.T) {
 		{name: "a short host", line: "192.0.2.NUM - - localhost " + loggedLogin, want: manyVisitors},
 		{name: "a host after a user", line: "192.0.2.NUM - ann wNUM.example.org " + loggedLogin, want: oneVisitor},
 		{name: "a name with a space", line: "192.0.2.1 - ann NUM " + loggedLogin, want: manyVisitors},
-		{name: "a user or a host", line: "192.0.2.NUM - example.org " + loggedLogin, want: oneVisitor, says: "if that is a host, pass --ignore-accounts"},
+		{
+			name: "a user or a host", line: "192.0.2.NUM - example.org " + loggedLogin,
+			want: oneVisitor, says: "if that is a host, pass --ignore-accounts",
+		},
 	})
 }
 
@@ -200,7 +223,8 @@ func TestReplayRefundsByTheLoggedStatus(t *testing.T) {
 		`[ISO] "POST /login HTTP/1.1" 200 - 0 5 9 8 "192.0.2.1" "curl/8" "id" "example.org" "10.0.0.5:80"`,
 		`ISO lb 192.0.2.1:4711 10.0.0.5:80 0.1 0.1 0.1 200 200 0 31 "POST http://example.org:80/login HTTP/1.1"`,
 		`{"start_time":"ISO","method":"POST","path":"/login","x_forwarded_for":"192.0.2.1","response_code":200}`,
-		`{"EdgeStartTimestamp":"ISO","ClientIP":"192.0.2.1","ClientRequestMethod":"POST","ClientRequestURI":"/login","EdgeResponseStatus":200}`,
+		`{"EdgeStartTimestamp":"ISO","ClientIP":"192.0.2.1","ClientRequestMethod":"POST","ClientRequestURI":"/login",` +
+			`"EdgeResponseStatus":200}`,
 		`{"timestamp":"ISO","httpRequest":{"remoteIp":"192.0.2.1","requestMethod":"POST","requestUrl":"/login","status":200}}`,
 		"#Fields: time c-ip cs-method cs-uri-stem sc-status\nUNIX 192.0.2.1 POST /login 200",
 	} {

@@ -44,7 +44,8 @@ var loggingProxies = map[string]loggingProxy{
 	},
 	"traefik with JSON and headers": {
 		kind: "traefik", hops: 2, balanced: trustingTraefik, flags: []string{"--forwarded-for"},
-		logs: [][2]string{{"\nproviders:", "\naccessLog: {filePath: LOG, format: json, fields: {headers: {defaultMode: keep}}}\nproviders:"}},
+		logs: [][2]string{{"\nproviders:", "\naccessLog: {filePath: LOG, format: json, " +
+			"fields: {headers: {defaultMode: keep}}}\nproviders:"}},
 	},
 	"envoy": {
 		kind: "envoy", hops: 2, balanced: [][2]string{{"# xff_num", "xff_num"}},
@@ -113,7 +114,8 @@ func compareRefusals(t *testing.T, proxy loggingProxy, isBalanced bool) {
 	}
 
 	// Host 20 forges a new address each time, host 21 always that of host 23, and the others none.
-	visitors := slices.Concat(slices.Repeat([]int{20}, 9), slices.Repeat([]int{21}, 6), slices.Repeat([]int{22}, 5), slices.Repeat([]int{23}, 4))
+	times := func(n, host int) []int { return slices.Repeat([]int{host}, n) }
+	visitors := slices.Concat(times(9, 20), times(6, 21), times(5, 22), times(4, 23))
 	refused := map[string]int{}
 	for i, visitor := range visitors {
 		headers := map[int][]string{20: {"X-Forwarded-For", fmt.Sprint("203.0.113.", i)}, 21: {"X-Forwarded-For", p.host(23)}}[visitor]
@@ -125,7 +127,9 @@ func compareRefusals(t *testing.T, proxy loggingProxy, isBalanced bool) {
 
 	eventually(t, "all requests are logged", func() bool {
 		lines := slices.Collect(strings.Lines(nodetest.ReadFile(t, log)))
-		lines = slices.DeleteFunc(lines, func(line string) bool { return !strings.Contains(line, "/login") || !strings.HasSuffix(line, "\n") })
+		lines = slices.DeleteFunc(lines, func(line string) bool {
+			return !strings.Contains(line, "/login") || !strings.HasSuffix(line, "\n")
+		})
 		return len(lines) >= len(visitors)
 	})
 	requests, replayed := replayLogins(t, slices.Concat([]string{"--policy", rules, log}, proxy.flags))
@@ -172,7 +176,9 @@ func (p *proxied) startWithForwardAuth(proxy loggingProxy, rules, log string) {
 		edits = append(edits, [2]string{edit[0], fill.Replace(edit[1])})
 	}
 	p.start(kind, []string{p.host(1)}, edits)
-	eventually(p.t, "the proxy reaches the node", func() bool { return p.count(1, http.StatusOK, 4, "/", "X-Forwarded-For", "192.0.2.1") == 1 })
+	eventually(p.t, "the proxy reaches the node", func() bool {
+		return p.count(1, http.StatusOK, 4, "/", "X-Forwarded-For", "192.0.2.1") == 1
+	})
 }
 
 func (p *proxied) startWithWeirProxy(proxy loggingProxy, rules, log string) {

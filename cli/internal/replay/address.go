@@ -62,6 +62,16 @@ func isAddressList(text string) bool {
 	return err == nil
 }
 
+// isDotted reports whether text has only digits and dots. Such an address has no other spelling.
+func isDotted(text string) bool {
+	for i := range len(text) {
+		if !isDigit(text[i]) && text[i] != '.' {
+			return false
+		}
+	}
+	return true
+}
+
 // hasPort reports whether the last address of a list has a port.
 func hasPort(list string) bool { return clientip.Trim(lastOf(list)) != lastOf(list) }
 

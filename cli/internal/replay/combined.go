@@ -67,7 +67,7 @@ func (r *record) setClient(text string) {
 			r.host = ident
 		}
 	}
-	if strings.ContainsAny(address, ` "(`) {
+	if !isDotted(address) && strings.ContainsAny(address, ` "(`) {
 		address = r.pickAddress(address)
 	}
 	if strings.HasPrefix(user, "[") { // ingress-nginx before 0.26: peer - [client] - user

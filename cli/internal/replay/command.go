@@ -190,8 +190,8 @@ func (c *Command) replay(stderr io.Writer) (*Report, error) {
 	}
 	report, err := Run(logs, opts)
 	if err == nil && c.ForwardedFor && report.doubts.withHeader == 0 {
-		return nil, errors.New("--forwarded-for: no line has X-Forwarded-For where weir looks for it; log it in quotes after the user agent, " +
-			"or leave out the flag, and name the header's field with --address-field")
+		return nil, errors.New("--forwarded-for: no line has X-Forwarded-For where weir looks for it; " +
+			"log it in quotes after the user agent, or leave out the flag, and name the header's field with --address-field")
 	}
 	return report, err
 }

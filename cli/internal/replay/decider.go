@@ -30,6 +30,11 @@ type decider struct {
 	executor  *txn.Executor
 	txns      [1]*txn.Txn
 	refunds   refundHeap // of requests in progress
+
+	// Plans share these, which would otherwise be allocated for each.
+	asked policy.Request
+	at    int64
+	now   func() time.Time // returns at
 }
 
 // planned is an entry under one policy.
@@ -50,6 +55,7 @@ func newDecider(p *policy.Policy, overrides *override.Index) (*decider, error) {
 	}
 	d := &decider{overrides: overrides, store: txn.TableStore{Table: shard.NewTable(shard.NewRoom(0))}}
 	d.executor, d.txns[0] = txn.NewExecutor(&d.store), new(txn.Txn)
+	d.now = func() time.Time { return time.Unix(0, d.at) }
 	for _, b := range p.Buckets {
 		b.Optional = true
 		if b.Cost != "" {
@@ -62,11 +68,12 @@ func newDecider(p *policy.Policy, overrides *override.Index) (*decider, error) {
 
 // plan prepares the decision about an entry. It reuses the memory of p.
 func (d *decider) plan(p *planned, e *entry) {
-	r := d.request(e)
+	d.asked, d.at = d.request(e), e.at
+	r := &d.asked
 	p.plan.Reset()
-	arrival := policy.Arrival{Method: e.method, Target: e.target, Overrides: d.overrides, Now: func() time.Time { return time.Unix(0, e.at) }}
-	if p.err = d.policy.Plan(&p.plan, keys, &r, arrival); p.err == nil {
-		d.policy.BindPeriods(&p.plan, &r)
+	arrival := policy.Arrival{Method: e.method, Target: e.target, Overrides: d.overrides, Now: d.now}
+	if p.err = d.policy.Plan(&p.plan, keys, r, arrival); p.err == nil {
+		d.policy.BindPeriods(&p.plan, r)
 	}
 	if p.err == nil && p.plan.Forbidden {
 		p.err = errNoCaller
@@ -76,7 +83,9 @@ func (d *decider) plan(p *planned, e *entry) {
 		p.plan.DropChecks()
 	}
 	p.entry = e
-	p.ip = clientip.Canonical(r.Caller.IP)
+	if p.ip = r.Caller.IP; !isDotted(p.ip) {
+		p.ip = clientip.Canonical(p.ip)
+	}
 	if p.caller = p.plan.Caller; p.caller == 0 {
 		p.caller, _ = d.policy.Caller(keys, &r.Caller)
 	}

@@ -27,7 +27,8 @@ type Format struct {
 
 // named returns the optional fields that the user has named.
 func (f *Format) named() []string {
-	names := slices.Concat([]string{f.Address, f.Account, f.Host, f.Status, f.Duration}, slices.Sorted(maps.Values(f.Params)), slices.Sorted(maps.Values(f.Costs)))
+	names := []string{f.Address, f.Account, f.Host, f.Status, f.Duration}
+	names = slices.Concat(names, slices.Sorted(maps.Values(f.Params)), slices.Sorted(maps.Values(f.Costs)))
 	return slices.DeleteFunc(names, func(name string) bool { return name == "" })
 }
 
@@ -155,7 +156,8 @@ func (p *parser) readDuration(r *record, s *schema[[]*field]) error {
 	case r.setDuration(text, unit):
 		r.unitAssumed = p.DurationUnit == 0 && !hasUnit(text)
 	case p.Duration != "":
-		return fmt.Errorf("the duration %.40q in the field %q is not between 0 and 30 days; check the unit in --duration-field", text, p.Duration)
+		return fmt.Errorf("the duration %.40q in the field %q is not between 0 and 30 days; check the unit in --duration-field",
+			text, p.Duration)
 	}
 	return nil
 }

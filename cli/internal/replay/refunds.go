@@ -24,7 +24,7 @@ type refund struct {
 
 // isRefunded reports whether refund_on lists a logged status. A 429 may be a limiter's, and then hides the application's.
 func isRefunded(b *policy.Bucket, status int) bool {
-	if b.RefundOn == nil || status == http.StatusTooManyRequests || status == statusVisitorLeft {
+	if status == http.StatusTooManyRequests || status == statusVisitorLeft {
 		return false
 	}
 	text := strconv.Itoa(status)
@@ -34,6 +34,9 @@ func isRefunded(b *policy.Bucket, status int) bool {
 // noteRefunds notes the refunds of the request that has just been allowed.
 func (d *decider) noteRefunds(p *planned) {
 	for i, b := range p.plan.Buckets {
+		if b.RefundOn == nil {
+			continue
+		}
 		o := &d.txns[0].Outcomes[i]
 		if !isRefunded(b, p.status) || o.ShadowRefused {
 			continue

@@ -158,14 +158,16 @@ func (r *run) warnOfInput() {
 	r.warnIf(limitsAreOff(r.Policy), "test_mode or disable_rate_limits turns all buckets off")
 	r.warnIf(report.Counted == 0, "no request counts in any bucket")
 	r.warnOfDoubts()
-	r.warnIf(report.Late > 0 && !report.doubts.unit, "left out %s too far out of order; raise --reorder above the longest request, sort oldest first, or pass concatenated logs as separate files", english.Plural(report.Late, "line"))
+	r.warnIf(report.Late > 0 && !report.doubts.unit, "left out %s too far out of order; raise --reorder above the longest request, "+
+		"sort oldest first, or pass concatenated logs as separate files", english.Plural(report.Late, "line"))
 	for _, cause := range r.undecided.top() {
 		r.warn("%s not decided: %s%s", english.Plural(cause.Requests, "request"), cause.Name, r.firstUndecided[cause.Name])
 	}
 	if warning := r.proxies.warning(report.Requests); warning != "" {
 		r.warn("%s", warning)
 	}
-	r.warnIf(r.refusedAtEnd && !report.doubts.noUnit, "the log has no durations: if it records when requests end, as nginx does, they look like a burst after a stall; log $request_time, or see --duration-field")
+	r.warnIf(r.refusedAtEnd && !report.doubts.noUnit, "the log has no durations: if it records when requests end, "+
+		"as nginx does, they look like a burst after a stall; log $request_time, or see --duration-field")
 	if f := r.parser.filter; f != nil {
 		r.warnIf(f.excludeHosts != nil && !f.sawHost, "no line has a host, so --exclude-host has no effect; see --host-field")
 	}
