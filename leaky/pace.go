@@ -42,7 +42,7 @@ func (r Rule) NextPace(pace Word, now int64) Word {
 	return Word(max(ceilTick(now+2*r.window), instant(pace)+tick) + paceOf(r.window))
 }
 
-// AtOwnPace converts a word that was spent at another pace. What exceeds the burst, such as a pause, keeps its time.
+// AtOwnPace converts a word that was spent at another pace. What exceeds the burst, such as a debt, keeps its time.
 func (r Rule) AtOwnPace(w, pace Word, now int64) Word {
 	if Expired(w, now) || Expired(pace, now) {
 		return w

@@ -52,6 +52,12 @@ func TestCheckWithABurstKeepsItsShareUnderAnotherLimit(t *testing.T) {
 		}
 		same(t, "passed under falling limits", passed, 10)
 
+		peek := limiter.Checks{Action: leaky.Peek, Limits: []policy.Limit{{Key: "falling", Limit: 864_000, Window: "1d", Burst: 10, Cost: 1}}}
+		same(t, "error", n.Next().Check(t.Context(), &peek), nil)
+		same(t, "a peek has the wait at its own pace", peek.Result(0).RetryAfter <= 140*time.Millisecond, true)
+		n.Clock.Advance(time.Minute)
+		same(t, "it changes nothing", take("falling", 1).Allowed, false)
+
 		wait := take("falling", 86_400).RetryAfter
 		same(t, "the wait at the new pace is about one unit", wait <= 1400*time.Millisecond, true)
 		n.Clock.Advance(wait)

@@ -23,3 +23,13 @@ func (p *Partition) KeepPace(check *leaky.Check, at int64) {
 	p.change(check.Fingerprint, 0, true)
 	p.change(check.Pace(), 0, true)
 }
+
+// TryPace converts the count only until undo is called, so that a peek under another limit changes nothing.
+func (p *Partition) TryPace(check *leaky.Check, at int64) (undo func()) {
+	if !p.NeedsPace(check, at) {
+		return func() {}
+	}
+	w := p.table.Get(check.Fingerprint)
+	p.table.Set(check.Fingerprint, check.Rule.AtOwnPace(w, p.table.Get(check.Pace()), at), at)
+	return func() { p.table.Set(check.Fingerprint, w, at) }
+}
