@@ -75,6 +75,8 @@ func (p *Policy) calendarsInUse() calendar.Book {
 type savedPeriods struct {
 	Calendars json.RawMessage `json:"calendars"`
 	Counters  []counter       `json:"counters"`
+
+	Unreported []string `json:"unreported,omitzero"` // the buckets with a period that lack report
 }
 
 // encodePeriods returns JSON, or nothing if there are no periods.
@@ -83,16 +85,35 @@ func (p *Policy) encodePeriods() []byte {
 	if len(counters) == 0 && len(p.calendars) == 0 {
 		return nil
 	}
-	text, _ := json.Marshal(savedPeriods{json.RawMessage(p.calendars.Encode()), counters}) // the message is valid
+	saved := savedPeriods{Calendars: json.RawMessage(p.calendars.Encode()), Counters: counters}
+	for _, b := range p.Buckets {
+		if !b.Period.IsZero() && !b.Report {
+			saved.Unreported = append(saved.Unreported, b.Name)
+		}
+	}
+	text, _ := json.Marshal(saved) // the message is valid
 	return text
 }
 
-// decodePeriods returns the calendars in the result of encodePeriods, and the buckets that begin anew under p.
-func (p *Policy) decodePeriods(text []byte) (calendar.Book, []Refill) {
+// decodePeriods returns the calendars in the result of encodePeriods, the buckets that begin anew under p, and those
+// that were not reported.
+func (p *Policy) decodePeriods(text []byte) (_ calendar.Book, _ []Refill, unreported []string) {
 	var saved savedPeriods
 	if json.Unmarshal(text, &saved) != nil {
-		return nil, nil
+		return nil, nil, nil
 	}
 	book, _ := calendar.DecodeBook(string(saved.Calendars))
-	return book, compareCounters(saved.Counters, p.bucketCounters())
+	return book, compareCounters(saved.Counters, p.bucketCounters()), saved.Unreported
+}
+
+// NewlyReported returns the buckets that keep the counts of a snapshot, but were not reported when that was saved. It is
+// empty unless the policy is a result of [Policy.AfterWindows].
+func (p *Policy) NewlyReported() (buckets []*Bucket) {
+	for _, b := range p.Buckets {
+		beginsAnew := slices.ContainsFunc(p.refills, func(r Refill) bool { return r.Bucket == b.Name })
+		if b.Report && !beginsAnew && slices.Contains(p.unreported, b.Name) {
+			buckets = append(buckets, b)
+		}
+	}
+	return buckets
 }

@@ -17,7 +17,7 @@ func (p *Policy) WithSaved(text string, now time.Time) *Policy {
 			}
 		}
 	}
-	book, _ := p.decodePeriods(periods)
+	book, _, _ := p.decodePeriods(periods)
 	with := p.after(history).WithCalendars(p.calendars.Merge(book, now))
 	with.refills = nil // they were reported when the policy was loaded
 	return with

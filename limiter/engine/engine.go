@@ -80,6 +80,9 @@ func New(p *policy.Policy, config Config) *Engine {
 	e.watchNames()
 	e.watchDrops()
 	e.watchOverrides()
+	for _, b := range p.NewlyReported() {
+		e.noteReported(b, e.Now())
+	}
 	e.Cluster.Room().SetOnFull(p.OnFull)
 	calendarsQuery.Handle(e.Cluster, e.answerCalendars)
 	digestQuery.Handle(e.Cluster, e.answerDigest)

@@ -11,8 +11,6 @@ import (
 
 // A count from before an edit added report has no name until its next request. A record says so until the last of these
 // periods has ended, also to nodes that start later. Its key ends with the name of the bucket.
-//
-// Only a reload leaves the record. A node that starts with the edit does not know the policy that it had before.
 const unlistedPrefix = gapPrefix + "unlisted "
 
 // A second record makes lists of usage incomplete. It lasts one period longer, for the list of the previous period, and an
@@ -33,17 +31,21 @@ func (e *Engine) noteUnlisted(before, after *policy.Policy, now time.Time) {
 	for _, b := range after.Buckets {
 		was, existed := before.Bucket(b.Name)
 		becomesReported := existed && b.Report && !was.Report
-		if !becomesReported || !b.KeepsCountsOf(was) {
-			continue
+		if becomesReported && b.KeepsCountsOf(was) {
+			e.noteReported(b, now)
 		}
-		until := now.Add(longestPeriod(b))
-		e.unlisted.Store(b.Name, until)
-		e.Cluster.RecordSync().Note(records.Record{Table: records.Names, Key: unlistedPrefix + b.Name, Expires: until, Urgent: true})
-
-		late := records.Record{Table: records.Names, Key: lateReportPrefix + b.Name, Expires: until.Add(longestPeriod(b)), Urgent: true}
-		e.lateReports.Store(late.Key, late.Expires)
-		e.Cluster.RecordSync().Note(late)
 	}
+}
+
+// noteReported records that a bucket is reported from now on, and has earlier counts.
+func (e *Engine) noteReported(b *policy.Bucket, now time.Time) {
+	until := now.Add(longestPeriod(b))
+	e.unlisted.Store(b.Name, until)
+	e.Cluster.RecordSync().Note(records.Record{Table: records.Names, Key: unlistedPrefix + b.Name, Expires: until, Urgent: true})
+
+	late := records.Record{Table: records.Names, Key: lateReportPrefix + b.Name, Expires: until.Add(longestPeriod(b)), Urgent: true}
+	e.lateReports.Store(late.Key, late.Expires)
+	e.Cluster.RecordSync().Note(late)
 }
 
 // longestPeriod returns how long a period of the bucket can run on. Requests may have brought any billing day.
