@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -144,4 +146,21 @@ func TestWhyShowsTheBlockOfAnApplication(t *testing.T) {
 	same(t, "alone", find(`Account.*until \S+`, c.run("why --account 1")), "Account 1 (bearer shop)"+byAnna+"02:00:00")
 	c.run("block --account 1 --for 1h --by anna")
 	same(t, "with its account", find(`Account.*until \S+`, c.run("why --account 1")), "Account 1"+byAnna+"01:00:00")
+	same(t, "its own block", find(`Account 1 \(.*until \S+`, c.run("why --account 1")), "Account 1 (bearer shop)"+byAnna+"02:00:00")
+}
+
+func TestWhyShowsEachBlockOfAnAccount(t *testing.T) {
+	t.Parallel()
+	rules := nodetest.ParsePolicy(t, "version: 1\ncredentials: [api_key]\nbuckets: {user: {limit: 5, window: 1m}}")
+	c := withCustomers{T: t, Cluster: nodetest.Start(t, 1, rules, testclock.New())}
+	blocks := func() string {
+		return fmt.Sprint(regexp.MustCompile(`Account 1.* is blocked|until \S+`).FindAllString(c.run("why --account 1"), -1))
+	}
+	c.run("block --account 1 --for 1h")
+	c.run("block --account 1 --credential bot --for 5h")
+	same(t, "one outlasts the others", blocks(), "[Account 1 is blocked until 01:00:00 Account 1 (bot) is blocked until 05:00:00]")
+	c.run("unblock --account 1 --credential api_key")
+	c.run("unblock --account 1 --credential bot")
+	c.run("block --account 1 --credential bot --for 1h")
+	same(t, "a declared credential is free", blocks()[:12], "[Account 1 (")
 }

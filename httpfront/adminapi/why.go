@@ -39,6 +39,8 @@ type Explanation struct {
 	Account  string              `json:"account,omitzero"` // behind a hash, if a node shows accounts
 	Support  bool                `json:"support,omitzero"` // the question came with a token that may reset only customers
 
+	Credentials []string `json:"credentials,omitzero"` // that the policy declares, if an account has blocks
+
 	// Of an account, an address or params.
 	Limits     []Standing      `json:"limits,omitzero"`  // the fullest first
 	Omitted    int             `json:"omitted,omitzero"` // limits that follow those in the list

@@ -234,7 +234,7 @@ func describeParamBlocks(overrides []override.JSON) (text string) {
 		if subject, _ := j.Subject(); customers.BlocksParam(j) {
 			until, _ := time.Parse(time.RFC3339, j.Until) // a block always has an end
 			block := adminapi.Block{By: j.By, Verified: j.Verified, Reason: j.Reason, EndsAt: until, RetryAfter: time.Until(until).Seconds()}
-			text += describeBlocks(printable(subject.String()), []adminapi.CallerBlock{{Block: block}})
+			text += describeBlock(printable(subject.String()), adminapi.CallerBlock{Block: block})
 		}
 	}
 	return text

@@ -23,7 +23,7 @@ func (r *reasons) describeVerdict(caller string) string {
 	case v.State == customers.NotLimited:
 		return r.describeFree(caller)
 	case v.State == customers.Blocked && len(r.Blocks) > 0:
-		return describeBlocks(caller, r.Blocks)
+		return describeBlocks(caller, r.Blocks, r.Credentials)
 	case v.State == customers.Blocked:
 		return describeParamBlocks(r.Overrides)
 	case v.State == customers.Limited:

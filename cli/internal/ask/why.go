@@ -176,30 +176,50 @@ func (r *reasons) describe(caller string) string {
 	return b.String()
 }
 
-// describeBlocks describes the block that ends last.
-func describeBlocks(caller string, blocks []adminapi.CallerBlock) string {
+// describeBlocks returns a sentence for each group of blocks that end together, the earliest first. Later ones outlast it.
+// declared has the credentials of the policy.
+func describeBlocks(caller string, blocks []adminapi.CallerBlock, declared []string) (text string) {
+	byEnd := func(a, b adminapi.CallerBlock) int { return a.EndsAt.Compare(b.EndsAt) }
+	rest := slices.SortedStableFunc(slices.Values(blocks), byEnd)
+	if !slices.ContainsFunc(rest, func(b adminapi.CallerBlock) bool { return b.Credential != "" }) {
+		return describeBlock(caller, rest[len(rest)-1])
+	}
+	for len(rest) > 0 {
+		// One command blocks the credentials one after another.
+		group := slices.IndexFunc(rest, func(b adminapi.CallerBlock) bool { return b.EndsAt.Sub(rest[0].EndsAt) > time.Minute })
+		if group < 0 {
+			group = len(rest)
+		}
+		text += describeBlock(caller+describeCovered(rest, group, declared), rest[group-1])
+		rest = rest[group:]
+	}
+	return text
+}
+
+// describeCovered names the credentials of so many blocks, unless all blocks together cover the whole account.
+func describeCovered(blocks []adminapi.CallerBlock, first int, declared []string) string {
 	var kinds []string
 	for _, b := range blocks {
-		if b.Credential != "" {
-			kinds = append(kinds, describeCredential(b.Credential, b.Application))
-		}
+		kinds = append(kinds, describeCredential(b.Credential, b.Application))
 	}
-	if 0 < len(kinds) && slices.ContainsFunc(allKinds(), func(kind string) bool { return !slices.Contains(kinds, kind) }) {
-		caller += " (" + strings.Join(kinds, ", ") + ")"
-	} else { // the block of an application may outlast that of the whole account
-		blocks = slices.DeleteFunc(slices.Clone(blocks), func(b adminapi.CallerBlock) bool { return b.Application != "" })
+	isFree := func(kind string) bool { return !slices.Contains(kinds, kind) }
+	if !slices.ContainsFunc(append(allKinds(), declared...), isFree) {
+		return ""
 	}
-	last := slices.MaxFunc(blocks, func(a, b adminapi.CallerBlock) int { return a.EndsAt.Compare(b.EndsAt) })
+	return " (" + strings.Join(kinds[:first], ", ") + ")"
+}
+
+func describeBlock(caller string, b adminapi.CallerBlock) string {
 	text := caller + " is blocked"
-	if !strings.Contains(caller, last.Network) {
-		text += " with its network " + printable(last.Network)
+	if !strings.Contains(caller, b.Network) {
+		text += " with its network " + printable(b.Network)
 	}
-	if last.By != "" {
-		text += " by " + printable(history.Author(last.By, last.Verified))
+	if b.By != "" {
+		text += " by " + printable(history.Author(b.By, b.Verified))
 	}
-	text += " until " + endOf(last.Block)
-	if last.Reason != "" {
-		text += `, reason "` + printable(last.Reason) + `"`
+	text += " until " + endOf(b.Block)
+	if b.Reason != "" {
+		text += `, reason "` + printable(b.Reason) + `"`
 	}
 	return text + "\n"
 }

@@ -145,6 +145,9 @@ func (a *Admin) why(r *server.Request) server.Answer {
 	e.Refusals, e.Missing = collectRefusals(r.Context, a.Cluster, refusalsQuery, hashText(hash), a.Customers.Refusals(r.Context, hash))
 	shadows.Wait()
 	e.Blocks = a.blocksOf(a.callersOf(&who, e.Refusals), hash, networkOf(&who, e.Refusals))
+	if who.Account != "" && len(e.Blocks) > 0 {
+		e.Credentials = a.Limiter.Policy().Credentials
+	}
 	if who.Hash != "" {
 		e.Account = a.accountOf(hash, e)
 	}
@@ -199,6 +202,8 @@ func (a *Admin) search(ctx context.Context, e *adminapi.Explanation, s *adminapi
 		return badRequest("bucket", fmt.Sprintf("unknown bucket %.120q%s", s.Bucket, english.DidYouMean(s.Bucket, known))).Answer()
 	case s.Key != "" && (s.Bucket != "" || len(s.Params) > 0):
 		return badRequest("key", "a check has neither params nor a bucket; give its key alone").Answer()
+	case s.Key != "" && a.Engine.HashesKeys():
+		return badRequest("key", "this is the key of a check, and a proxy has none; for an API key, use weir why --key-stdin").Answer()
 	}
 	subjects, err := a.subjectsIn(s.Params)
 	if err != nil {

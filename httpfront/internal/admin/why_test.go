@@ -170,7 +170,8 @@ func TestWhyKnowsOperations(t *testing.T) {
 		n.Send("POST", n.API+"/v1/allowances/greet", `{"subject":{"account":"1001","ip":"192.0.2.1"}}`)
 	}
 	n.Send("POST", n.API+"/v1/allowances/greet", `{"action":"peek","subject":{"account":"1001"}}`)
-	same(t, "refused", askWhy(n, `"account":"1001"`), explained("", strings.Replace(refusedBy("bucket", "greet/r", "", "192.0.2.1", 1, "00:00:00", "1"), "GET /plain", "", 1), ""))
+	refusal := strings.Replace(refusedBy("bucket", "greet/r", "", "192.0.2.1", 1, "00:00:00", "1"), "GET /plain", "", 1)
+	same(t, "refused", askWhy(n, `"account":"1001"`), strings.TrimSuffix(explained("", refusal, ""), "}")+`,"has_rule_counts":true}`)
 }
 
 func TestWhyRefusesBadPersons(t *testing.T) {
