@@ -198,6 +198,21 @@ func TestSupportRefundsOnlyWhatWasUsed(t *testing.T) {
 		"refund 102 in tokens", "102 used", "0 used", "refund 1 in tokens", "103 used", "102 used")
 }
 
+func TestRefundAsksAgainIfTheCountHasGrown(t *testing.T) {
+	d := newDesk(t)
+	const spend = `{"buckets":["tokens"],"params":{"team":"red"},"caller":{"flags":["PRO"]},"cost":50}`
+	d.post("/v1/decide", spend)
+	d.open(supportToken, "#params.team=red")
+	d.click("#bars button")
+	d.set("refund-amount", "500")
+	d.enter("refund-reason", "outage")
+	d.shows("#sure-question", "Refund all 50 used in tokens for team=red?")
+	d.post("/v1/decide", spend)
+	d.agrees("Refund all 50 used in tokens for team=red?")
+	d.agrees("Refund all 100 used in tokens for team=red?")
+	d.shows("#saved", "Refunded 100 in tokens for team=red.")
+}
+
 func TestSupportRefundsABlockedCustomerButReadsNoOthersCount(t *testing.T) {
 	d := newDesk(t)
 	d.spend("acme", 10)

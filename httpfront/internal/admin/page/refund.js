@@ -121,13 +121,18 @@ async function send({ request, reason }, done) {
   else report(done);
 }
 
-async function refund(change) {
+// refund asks first if it would empty the count, and again if the count has grown meanwhile.
+async function refund(change, mustAsk = false) {
   const { request, amount, bucket, customer } = change;
   const where = `${request.reserved_at ? "of the previous period " : ""}in ${bucket}`;
   let count = await readCount(request);
-  if (count?.used > 0 && count.used <= (amount ?? 1)) {
-    if (!(await confirmed(`Refund all ${whole.format(count.used)} used ${where} for ${customer}?`, "Refund"))) return;
+  const empties = count?.used > 0 && count.used <= (amount ?? 1);
+  if (empties || (count && mustAsk)) {
+    const units = empties ? `all ${whole.format(count.used)} used` : whole.format(amount);
+    if (!(await confirmed(`Refund ${units} ${where} for ${customer}?`, "Refund"))) return;
+    const agreed = count.used;
     count = await readCount(request); // the answer has taken time
+    if (empties && amount > agreed && count?.used > agreed) return refund(change, true);
   }
   if (!count) return;
   if (count.unread) return report("Nothing changed: weir could not read the count. Try again.", "broken");
