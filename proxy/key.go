@@ -39,7 +39,7 @@ func ParseBasic(text string) (Basic, error) {
 	if err != nil { // a \Q without its \E
 		return Basic{}, fmt.Errorf("%w; %s", err, remedy)
 	}
-	for _, password := range []string{"password", "Passw0rd"} {
+	for _, password := range []string{"password", "Passw0rd", "Correct-Horse-7", "correcthorsebattery"} {
 		if pattern.MatchString(password) {
 			return Basic{}, fmt.Errorf("this also matches a password such as %q; %s", password, remedy)
 		}
