@@ -22,6 +22,11 @@ func (r *OperationRule) TriesRule() leaky.Rule {
 	return rule
 }
 
+// IsOfTries reports whether a check of the rule is that of a lockout's tries.
+func (r *OperationRule) IsOfTries(c *leaky.Check) bool {
+	return r.Kind == LockoutRule && c.Rule.Kind() == leaky.Quota
+}
+
 // triesOf returns the check of a rule's tries, or nil if the action concerns none.
 func (p *operationPlanner) triesOf(rule *OperationRule) *leaky.Check {
 	if !rule.CountsTries() || p.action == Fail {

@@ -69,11 +69,11 @@ func TestLostGroup(t *testing.T) {
 		spent  leaky.Word // of count 8
 		want   string     // refused, taken, causes, words
 	}{
-		{"fails open", leaky.Take, 2, leaky.Take, requestLost, Allow, 0, "false false [1 4] map[8:1000000000]"},
-		{"fails closed", leaky.Take, 2, leaky.Take, requestLost, Deny, 0, "true false [1 4] map[]"},
-		{"finds the exhausted bucket behind it", leaky.Take, 2, leaky.Take, requestLost, Deny, 8e9, "true false [1 4] map[8:8000000000]"},
-		{"in the peek takes nothing", leaky.TakeAll, 8, leaky.Peek, requestLost, Deny, 0, "true false [4 1] map[]"},
-		{"is not refunded, and the rest is", leaky.TakeAll, 8, leaky.Take, answerLost, Deny, 0, "true false [4 1] map[8:1000000000]"},
+		{"fails open", leaky.Take, 2, leaky.Take, requestLost, Allow, 0, "false false [1 5] map[8:1000000000]"},
+		{"fails closed", leaky.Take, 2, leaky.Take, requestLost, Deny, 0, "true false [1 5] map[]"},
+		{"finds the exhausted bucket behind it", leaky.Take, 2, leaky.Take, requestLost, Deny, 8e9, "true false [1 5] map[8:8000000000]"},
+		{"in the peek takes nothing", leaky.TakeAll, 8, leaky.Peek, requestLost, Deny, 0, "true false [5 1] map[]"},
+		{"is not refunded, and the rest is", leaky.TakeAll, 8, leaky.Take, answerLost, Deny, 0, "true false [5 1] map[8:1000000000]"},
 	} {
 		s, take := newStore(), over(c.action, 1, 2, 8)
 		s.Set(8, c.spent, 0)

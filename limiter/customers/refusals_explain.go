@@ -140,7 +140,7 @@ func (r *record) ruleCheck(p *policy.Policy) (check leaky.Check, ok bool) {
 	}
 	for _, rule := range p.OperationRules {
 		if rule.Label == r.Bucket {
-			if isOfTries := rule.Kind == policy.LockoutRule && check.Rule.Kind() != rule.Rule.Kind(); isOfTries {
+			if rule.IsOfTries(&check) {
 				check.Rule = rule.TriesRule()
 				return check, rule.CountsTries() && !p.Switches.TurnOff(rule)
 			}
