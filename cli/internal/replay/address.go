@@ -12,6 +12,7 @@ func (r *record) chooseAddress(forwardedFor bool) {
 	switch {
 	case r.forwarded == "":
 	case forwardedFor:
+		r.endsWithPeer = strings.Contains(r.forwarded, ",") && clientip.Trim(lastOf(r.forwarded)) == r.address
 		r.address = r.forwarded
 		r.relayed = r.forwarded
 		r.hasHeader = true
@@ -21,12 +22,20 @@ func (r *record) chooseAddress(forwardedFor bool) {
 	if r.peer == "" {
 		return
 	}
-	r.relayed = r.forwarded // Caddy's client_ip may be the first entry, which visitors can forge
-	if r.address != r.peer && clientip.Trim(r.address) != clientip.Trim(r.peer) {
+	switch {
+	case r.address != r.peer && clientip.Trim(r.address) != clientip.Trim(r.peer):
 		r.needsHop = true
-	} else if r.forwarded == "" {
+		r.relayed = r.forwarded // Caddy's client_ip may be the first entry, which visitors can forge
+	case r.forwarded == "":
 		r.hasHeader = false // Traefik's ClientHost is only the peer
+	case mayBeBalancer(r.peer): // the log does not show whom Caddy's forward_auth trusts
+		r.relayed = r.forwarded
 	}
+}
+
+func mayBeBalancer(peer string) bool {
+	addr, _ := clientip.Parse(peer)
+	return addr.IsPrivate() || addr.IsLoopback()
 }
 
 // client returns the address that a node with so many trusted hops finds.

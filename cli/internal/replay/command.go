@@ -87,7 +87,7 @@ These fields give the address and the account:
 	Cloudflare's Logpush       ClientIP
 	Google Cloud               httpRequest.remoteIp
 
-A request with the status 401 has no account. A log must have a request in its first million lines and 64 MiB.
+Without --account-field, a 401 has no account, nor has a 403, 429 or 503 under a name that was never let in. A log must have a request in its first million lines and 64 MiB.
 
 Convert a log that is neither JSON nor has #Fields to lines like this one:
 

@@ -154,7 +154,7 @@ func (p *parser) readDuration(r *record, s *schema[[]*field]) error {
 	case s.fraction && text != "0" && isWholeNumber(text): // Caddy's duration_format is ms or nano
 		r.unitUnknown = true
 	case r.setDuration(text, unit):
-		r.unitAssumed = p.DurationUnit == 0 && !hasUnit(text)
+		r.unitAssumed = p.Duration != "" && p.DurationUnit == 0 && !hasUnit(text) // a detected format has its unit
 	case p.Duration != "":
 		return fmt.Errorf("the duration %.40q in the field %q is not between 0 and 30 days; check the unit in --duration-field",
 			text, p.Duration)

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
-	"net/http"
 	"strconv"
 	"strings"
 	"time"
@@ -42,6 +41,7 @@ type record struct {
 	hasHeader bool   // address is X-Forwarded-For, or the format does not show whether it is
 	copies    int64  // requests that the line stands for
 
+	endsWithPeer    bool // forwarded is a list whose last entry is the logged address
 	unitAssumed     bool // neither the line nor the user has given the unit of duration
 	unitUnknown     bool // the line has a duration that nobody can subtract
 	mayBeSubrequest bool // the line is from Cloudflare, and does not say who has sent the request
@@ -75,6 +75,8 @@ type parser struct {
 	outerStamp []byte   // the innermost timestamp among the wrappers of the line
 	parts      []byte   // of a line that a container runtime has split
 	columns    []string // from #Fields
+
+	admitted map[string]bool // see believesAccount
 }
 
 func newParser(f Format) *parser {
@@ -109,7 +111,7 @@ func (p *parser) parse(line []byte) (*entry, error) {
 		}
 	}
 	r.chooseAddress(p.ForwardedFor)
-	if p.IgnoreAccounts || r.status == http.StatusUnauthorized { // servers log any name that a visitor tries
+	if r.account != "" && !p.believesAccount(r) {
 		r.account = ""
 	}
 	const overhead = 176

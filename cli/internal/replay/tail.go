@@ -17,16 +17,21 @@ func (r *record) setTail(tail string, unit time.Duration) {
 	if r.forwarded == "" {
 		r.forwarded = unmarkedHeader(tail)
 	}
+	first, _ := quotedField(tail, 0)
+	isQuoted := r.forwarded != "" && r.forwarded == first // where the manual puts the header, so no later field replaces it
 	for tail != "" {
 		var word string
 		word, tail = cutWord(tail)
 		name, value := cutName(word)
 		if header, ok := markedHeader(name, value); ok {
-			r.forwarded = header
+			if !isQuoted {
+				r.forwarded = header
+			}
 			continue
 		}
 		if r.mayBeEnd && (name == "" || name == "rt" || name == "request_time") {
 			r.setTailDuration(value, tail, unit)
+			r.unitAssumed = r.unitAssumed && name == "" // nginx has those names
 		}
 		if r.host == "" && (name == "" || name == "host") && isHost(value) {
 			r.host = value

@@ -1,0 +1,31 @@
+package replay
+
+import (
+	"net/http"
+	"strings"
+)
+
+// maxAdmitted bounds the names that the parser of a log remembers.
+const maxAdmitted = 1 << 20
+
+// believesAccount reports whether the name in a line is an account. Servers log any name that a visitor tries, also if they
+// refuse the request before they have checked its password. So a refused name counts only after it has been let in.
+func (p *parser) believesAccount(r *record) bool {
+	switch {
+	case p.IgnoreAccounts:
+		return false
+	case p.Account != "": // the user has chosen the field
+		return true
+	case r.status == http.StatusUnauthorized:
+		return false
+	case p.admitted[r.account], len(p.admitted) >= maxAdmitted:
+		return true
+	case r.status == http.StatusForbidden, r.status == http.StatusTooManyRequests, r.status == http.StatusServiceUnavailable:
+		return false
+	}
+	if p.admitted == nil {
+		p.admitted = make(map[string]bool)
+	}
+	p.admitted[strings.Clone(r.account)] = true
+	return true
+}
