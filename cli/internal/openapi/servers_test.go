@@ -61,14 +61,15 @@ func TestCompareFindsAPatternBehindReferences(t *testing.T) {
 	const unknown = falls + "0 of 1\nNot examined:\n  whether parameters span segments, behind references such as b.yaml#/Path\n" + fits
 	inline := with("{pattern: '^[a-z/]+$'}")
 	for schema, want := range map[string]string{
-		"{$ref: '#/x-s/Path'}":                         inline,
-		"{$ref: '#/x-s/Alias'}":                        inline,
-		"{allOf: [$ref: '#/x-s/Path']}":                inline,
-		"{anyOf: [$ref: '#/x-s/Name', pattern: a/.+]}": inline,
-		"{$ref: '#/x-s/Name', pattern: '^[a-z]+/.*$'}": inline,
-		"{$ref: '#/x-s/Name'}":                         one,
-		"{$ref: '#/x-s/Loop'}":                         one,
-		"{$ref: 'b.yaml#/Path'}":                       unknown,
+		"{$ref: '#/x-s/Path'}":                           inline,
+		"{$ref: '#/x-s/Alias'}":                          inline,
+		"{allOf: [$ref: '#/x-s/Path']}":                  inline,
+		"{anyOf: [$ref: '#/x-s/Name', pattern: a/.+]}":   inline,
+		"{$ref: '#/x-s/Name', pattern: '^[a-z]+/.*$'}":   inline,
+		"{anyOf: [type: integer, pattern: '^a/[^/]+$']}": inline,
+		"{$ref: '#/x-s/Name'}":                           one,
+		"{$ref: '#/x-s/Loop'}":                           one,
+		"{$ref: 'b.yaml#/Path'}":                         unknown,
 	} {
 		same(t, schema, with(schema), want)
 	}

@@ -91,6 +91,9 @@ func (d *Document) patternsOf(root, declaration object) (patterns []string) {
 		}
 		for _, field := range []string{"allOf", "anyOf", "oneOf"} {
 			list := as[[]any](schema[field])
+			if len(list) > 1 && field != "allOf" {
+				patterns = append(patterns, "") // no single alternative gives the form of all values
+			}
 			schemas = append(schemas, list[:min(len(list), maxSchemas)]...)
 		}
 	}
