@@ -7,8 +7,9 @@ import (
 )
 
 var (
-	sharedAddresses = netip.MustParsePrefix("100.64.0.0/10") // some clouds give these to pods and load balancers
-	probeAddresses  = netip.MustParsePrefix("198.18.0.0/15") // weir probe forges these
+	sharedAddresses = netip.MustParsePrefix("100.64.0.0/10")  // some clouds give these to pods and load balancers
+	probeAddresses  = netip.MustParsePrefix("198.18.0.0/15")  // weir probe forges these
+	publicOfProbe   = netip.MustParsePrefix("192.88.99.0/24") // and these
 )
 
 // maxForwardedBytes bounds the CPU time that a visitor's forwarding headers can cost. Longer ones cause no warning.
@@ -45,7 +46,7 @@ func isProxy(address string, h http.Header) bool {
 	}
 	senders := sendersIn(h)
 	for _, text := range senders {
-		if sender := parseAddress(text); sender == ip || probeAddresses.Contains(sender) {
+		if sender := parseAddress(text); sender == ip || probeAddresses.Contains(sender) || publicOfProbe.Contains(sender) {
 			return false
 		}
 	}

@@ -36,6 +36,16 @@ func trustingHops(hops int) func(*http.Request) string {
 	}
 }
 
+// exactly believes the first entry only in a list of that length.
+func exactly(length int) func(*http.Request) string {
+	return func(r *http.Request) string {
+		if entries := behindProxy(r); len(entries) == length {
+			return entries[0]
+		}
+		return visitor
+	}
+}
+
 func TestFindsHeadersThatCountOnlyWhenPublicOrLong(t *testing.T) {
 	const several = "fault; fault: a new X-Forwarded-For with several entries"
 	for _, c := range []struct {
@@ -46,8 +56,9 @@ func TestFindsHeadersThatCountOnlyWhenPublicOrLong(t *testing.T) {
 		{trustingHops(2), "fault; fault: a new X-Forwarded-For"},
 		{trustingHops(3), several},
 		{trustingHops(9), several},
-		{firstPublic("X-Forwarded-For"), several},
-		{firstPublic("X-Real-IP"), "fault; fault: a new X-Real-IP with several entries"},
+		{firstPublic("X-Forwarded-For"), "fault; fault: a new X-Forwarded-For with a public address"},
+		{exactly(3), "fault; fault: a new X-Forwarded-For with two entries"},
+		{firstPublic("X-Real-IP"), "fault; fault: a new X-Real-IP with a public address"},
 		{firstPublic("Client-IP"), "fault; fault: a new Client-IP with a public address"},
 		{firstPublic("Forwarded-For"), "fault; fault: a new Forwarded-For with a public address"},
 	} {
@@ -56,7 +67,7 @@ func TestFindsHeadersThatCountOnlyWhenPublicOrLong(t *testing.T) {
 	}
 }
 
-// weir's clients warn of a proxy if one of three headers has only addresses outside the range for benchmarks.
+// weir's clients warn of a proxy if one of three headers has other addresses.
 func TestForgesOnlyAddressesWithoutVisitors(t *testing.T) {
 	isOfBenchmarks := func(entry string) bool {
 		return strings.HasPrefix(entry, "198.18.") || strings.HasPrefix(entry, "198.19.")
@@ -64,7 +75,6 @@ func TestForgesOnlyAddressesWithoutVisitors(t *testing.T) {
 	site := fixedWindow{limit: 5, window: quarterHour, key: func(r *http.Request) string {
 		for _, name := range []string{"X-Forwarded-For", "X-Real-IP", "Forwarded"} {
 			entries := strings.Fields(strings.ReplaceAll(r.Header.Get(name), "for=", ""))
-			same(t, slices.ContainsFunc(entries, isOfBenchmarks), len(entries) > 0)
 			for _, entry := range slices.DeleteFunc(entries, isOfBenchmarks) {
 				same(t, strings.HasPrefix(entry, "192.88.99."), true)
 			}

@@ -120,8 +120,8 @@ func (p *prober) tryFamily(ctx context.Context, f family) (useless int, err erro
 	}
 	for _, d := range f.disguises {
 		o, err := p.runTrials(ctx, d, trials)
-		isRefused := err == nil && o.failure == nil && o.served < 2 // once may be luck
-		if isRefused && d.otherwise != nil {
+		isRefused := func() bool { return err == nil && o.failure == nil && o.served < 2 } // once may be luck
+		for isRefused() && d.otherwise != nil {
 			d = *d.otherwise
 			o, err = p.runTrials(ctx, d, trials)
 		}

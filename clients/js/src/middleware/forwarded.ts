@@ -8,8 +8,8 @@ type Header = (name: string) => unknown;
 const nearbyIPv4 = /^(10|127|169\.254|192\.168|172\.(1[6-9]|2\d|3[01])|100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7]))\./;
 const nearbyIPv6 = /^(::1$|f[cd]\w\w:|fe[89ab]\w:)/;
 
-/** 198.18.0.0/15, which `weir probe` forges. */
-const ofProbe = /^198\.1[89]\./;
+/** 198.18.0.0/15 and 192.88.99.0/24, which `weir probe` forges. */
+const ofProbe = /^(198\.1[89]|192\.88\.99)\./;
 
 /** Bounds the CPU time that a visitor's forwarding headers can cost. Longer ones cause no warning. */
 const maxForwardedBytes = 512;

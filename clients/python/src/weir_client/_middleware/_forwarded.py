@@ -12,7 +12,7 @@ from .._types import Request
 # ipaddress' is_private lacks 100.64.0.0/10, which some clouds give to pods, and has the ranges for documentation.
 _NEARBY_IPV4 = ("10.0.0.0/8", "100.64.0.0/10", "127.0.0.0/8", "169.254.0.0/16", "172.16.0.0/12", "192.168.0.0/16")
 _NEARBY = [ip_network(network) for network in (*_NEARBY_IPV4, "::1/128", "fc00::/7", "fe80::/10")]
-_PROBE = ip_network("198.18.0.0/15")  # weir probe forges these
+_PROBE = (ip_network("198.18.0.0/15"), ip_network("192.88.99.0/24"))  # weir probe forges these
 _ENTRY = re.compile(r"[^,;\s]+")
 _ASGI_NAMES = (b"x-forwarded-for", b"x-real-ip", b"forwarded")
 _ASGI_REMEDY = "give its address to uvicorn's --forwarded-allow-ips, without --no-proxy-headers"
@@ -50,7 +50,7 @@ def _check(request: Request, lists: list[str], forwarded: list[str], remedy: str
     senders = _ENTRY.findall(",".join(lists))
     senders += [pair.removeprefix("for=") for pair in pairs if pair.startswith("for=")]
     addresses = (_parse(sender[:_MAX_ADDRESS]) for sender in senders)
-    if not senders or any(address == ip or address in _PROBE for address in addresses if address):
+    if not senders or any(address == ip or _is_of_probe(address) for address in addresses if address):
         return
     _warned.add(remedy)
     logging.getLogger("weir_client").warning(
@@ -61,6 +61,10 @@ def _check(request: Request, lists: list[str], forwarded: list[str], remedy: str
 
 
 @functools.lru_cache(maxsize=1024)
+def _is_of_probe(address: IPv4Address | IPv6Address) -> bool:
+    return any(address in network for network in _PROBE)
+
+
 def _nearby(text: str) -> IPv4Address | IPv6Address | None:
     """Return the address if it is a private one."""
     ip = _parse(text)
