@@ -92,11 +92,9 @@ func fullTable() *Table {
 
 // saturate makes every key of the check's rule seem exhausted.
 func saturate(t *Table, c leaky.Check, now int64) {
-	for key := uint64(1000); t.room.WrongShare(now) < 1; {
-		for range 100_000 {
-			key++
-			t.room.sketch.Add(classOf(&c), key, c.Rule.Limit(), now, estimateWindow)
-		}
+	t.room.sketch.SetSize(0) // so that a sheet has few cells
+	for key := range uint64(100_000) {
+		t.room.sketch.Add(classOf(&c), key, c.Rule.Limit(), now, estimateWindow)
 	}
 }
 
