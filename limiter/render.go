@@ -85,7 +85,8 @@ func (l *Limiter) render(p *policy.Policy, f *formatter, item *Item, refusal int
 func (i *Item) warnOfEstimate() {
 	at := slices.IndexFunc(i.txn.Outcomes, func(o txn.Outcome) bool { return o.Cause == txn.Estimated })
 	if lowers := i.plan.Action == leaky.Refund || i.plan.Action == leaky.Reset; lowers && at >= 0 {
-		i.Decision.Warning = policy.Warning{Bucket: i.plan.Buckets[at], Detail: "has a full node's estimate for this key, which no refund or reset lowers"}
+		const detail = "has a full node's estimate for this key, which no refund or reset lowers"
+		i.Decision.Warning = policy.Warning{Bucket: i.plan.Buckets[at], Detail: detail}
 	}
 }
 

@@ -214,7 +214,8 @@ func (c collector) collectCluster(m metrics) {
 	full(float64(room.Estimated()), shard.Estimate.String())
 	full(float64(admitted), shard.Admit.String())
 	full(float64(refused), shard.Refuse.String())
-	m.gauge("weir_estimate_bytes", "Memory for the estimates of keys that had no room; 0 if this node has none.")(float64(room.Estimates().Bytes()))
+	m.gauge("weir_estimate_bytes",
+		"Memory for the estimates of keys that had no room; 0 if this node has none.")(float64(room.Estimates().Bytes()))
 	m.gauge("weir_estimate_wrong_ratio",
 		"Share of new keys that this node's estimates refuse at once, in the bucket where that is highest.")(c.Cluster.WrongShare())
 	m.gauge("weir_anonymous_counters_held",
