@@ -112,9 +112,16 @@ func (m machines) fill(i int) {
 	m.expectAll("at first", i)
 }
 
-// awaitMerge waits until each customer has a count. A node that starts after the others offers them its snapshot's.
+// awaitMerge waits until each customer has a count, and each node the override and the block.
+// A node that starts after the others offers them what its files have.
 func (m machines) awaitMerge() {
 	m.T.Helper()
+	for i := range m.Shown {
+		eventually(m.T, "the override and the block have spread", func() bool {
+			answers, err := m.Ask(i, true, customerWithOverride)
+			return err == nil && answers[0].Buckets[0].Remaining == 7 && m.reasonForBlocked(i) == "blocked"
+		})
+	}
 	eventually(m.T, "the counts are merged", func() bool {
 		missing := 0
 		m.Each(0, customers, true, func(_ int, a nodetest.Decision) {
@@ -131,10 +138,15 @@ func (m machines) expectAll(what string, nodes ...int) {
 	m.Expect(what, 0, customers, fleetLimit-usedUnits)
 	m.Expect(what+", the override", customerWithOverride, customerWithOverride+1, 7)
 	for _, i := range nodes {
-		request := fmt.Sprintf(`{"route":"GET /items/:id","params":{"id":"1"},"caller":{"account":"%d"}}`, blockedCustomer)
-		_, answer := nodetest.ReadAnswer(m.Send(http.MethodPost, m.Net.At(i, 8080)+"/v1/decide", strings.NewReader(request)))
-		same(m.T, what+", the block", nodetest.Parse[nodetest.Decision](m.T, answer).Reason, "blocked")
+		same(m.T, what+", the block", m.reasonForBlocked(i), "blocked")
 	}
+}
+
+// reasonForBlocked returns why a node refuses the blocked customer, if it does. It spends nothing.
+func (m machines) reasonForBlocked(i int) string {
+	request := fmt.Sprintf(`{"route":"GET /items/:id","params":{"id":"1"},"caller":{"account":"%d"},"action":"peek"}`, blockedCustomer)
+	_, answer := nodetest.ReadAnswer(m.Send(http.MethodPost, m.Net.At(i, 8080)+"/v1/decide", strings.NewReader(request)))
+	return nodetest.Parse[nodetest.Decision](m.T, answer).Reason
 }
 
 const (
