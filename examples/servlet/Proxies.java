@@ -79,9 +79,9 @@ final class Proxies {
     return isShared || ip.isSiteLocalAddress();
   }
 
-  /** weir probe forges addresses of 198.18.0.0/15. */
+  /** weir probe forges addresses of 198.18.0.0/15 and 192.88.99.0/24. */
   private static boolean isOfProbe(InetAddress ip) {
-    return ip != null && ip.getHostAddress().matches("198\\.1[89]\\..*");
+    return ip != null && ip.getHostAddress().matches("(198\\.1[89]|192\\.88\\.99)\\..*");
   }
 
   /** Returns an address without quotes, brackets, a port, a zone and ::ffff:, or null for any other text. */
