@@ -60,11 +60,11 @@ def _check(request: Request, lists: list[str], forwarded: list[str], remedy: str
     )
 
 
-@functools.lru_cache(maxsize=1024)
 def _is_of_probe(address: IPv4Address | IPv6Address) -> bool:
     return any(address in network for network in _PROBE)
 
 
+@functools.lru_cache(maxsize=1024)
 def _nearby(text: str) -> IPv4Address | IPv6Address | None:
     """Return the address if it is a private one."""
     ip = _parse(text)
