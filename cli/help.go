@@ -134,7 +134,7 @@ Example:
 
 Notes:
 
-Exit status: 0 if the policy is valid, even with warnings; 1 if a route matches no operation of --openapi; else 2.
+Exit status: 0 if the policy is valid, even with warnings; 1 if a route matches no operation of --openapi, or only on some servers; else 2.
 
 --round-trips assumes that the client calls the node of the route's first bucket, as weir's clients do. Add one round trip for a load balancer or a proxy, for a caller that is new to the client, for requests that share a call, and for a customer's first request of a period.
 

@@ -13,14 +13,14 @@ import (
 
 // Flags are those of weir policy check that compare the policy with an API.
 type Flags struct {
-	OpenAPI string `name:"openapi" help:"Also list the routes that match no operation of this API, and exit with 1 if there are any. OpenAPI 3 or Swagger 2, in JSON or YAML, up to 32 MiB and about 2 million values." placeholder:"FILE"`
+	OpenAPI string `name:"openapi" help:"Also list the routes that match no operation of this API, or do so only on some of its servers, and exit with 1 if there are any. OpenAPI 3 or Swagger 2, in JSON or YAML, up to 32 MiB and about 2 million values." placeholder:"FILE"`
 
 	BasePath []string `help:"With --openapi: the prefix of the operations' paths in the requests that nodes see, or / for none. It replaces those of the document's servers. Repeatable." placeholder:"PATH" sep:"none"`
 	Ignore   []string `help:"With --openapi: a route that needs no operation, such as 'OPTIONS /*' or a WebSocket's. Repeatable." placeholder:"ROUTE" sep:"none"`
 }
 
-// Check prints how the policy fits the OpenAPI document in a file, and reports whether each route matches an
-// operation. The policy is nil for files of domains.
+// Check prints how the policy fits the OpenAPI document in a file, and returns [Report.Fits].
+// The policy is nil for files of domains.
 func (f *Flags) Check(stdout io.Writer, p *policy.Policy) (fits bool, err error) {
 	if p == nil {
 		return false, errors.New("--openapi: files for Envoy have no routes; name a policy file")

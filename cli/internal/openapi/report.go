@@ -25,8 +25,8 @@ type miss struct {
 	prefixes []string // the strip_prefixes with which the nearest operation would match; may be empty
 }
 
-// Fits reports whether each route that could be examined matches an operation.
-func (r *Report) Fits() bool { return len(r.misses) == 0 }
+// Fits reports whether each route that could be examined matches an operation, and does so on all of its servers.
+func (r *Report) Fits() bool { return len(r.misses) == 0 && len(r.neglected) == 0 }
 
 // String returns the report for a terminal.
 func (r *Report) String() string {

@@ -11,7 +11,12 @@ func compare(t *testing.T, document, routes string, basePaths ...string) string 
 	if err != nil {
 		t.Fatal(err)
 	}
-	return d.Compare(policyWith(t, strings.Split(routes+",*", ",")...), Options{BasePaths: basePaths}).String()
+	r := d.Compare(policyWith(t, strings.Split(routes+",*", ",")...), Options{BasePaths: basePaths})
+	namesServer := strings.Contains(r.String(), "only on another server")
+	if r.Fits() != (strings.HasSuffix(r.String(), fits) && !namesServer) {
+		t.Errorf("fits: %v, with the report\n%s", r.Fits(), r)
+	}
+	return r.String()
 }
 
 func same(t *testing.T, what, got, want string) {
