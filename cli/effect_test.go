@@ -122,7 +122,8 @@ org=o3    monthly  5,000   5,000  6,000  freed
 	same(t, "an invalid file", c.preview("limit: 5000", "limt: 5000")[:56], `2 weir: NODE: HTTP 400: policy: FILE:3: bucket "monthly"`)
 	same(t, "a file for Envoy", c.preview(planRules, "domain: a\ndescriptors: []"),
 		"2 weir: NODE: HTTP 400: policy: this is a file for --envoy-config, whose customers weir cannot list; give a policy file\n")
-	same(t, "nothing has changed", c.firstLine("why --param org=o2"), "0 No limit of org=o2 refuses now, or has refused in the last ten minutes")
+	same(t, "nothing has changed", c.firstLine("why --param org=o2"),
+		"0 No limit of org=o2 refuses now, and weir remembers no recent refusal")
 }
 
 func TestDryRunShowsTheEffectAndTheRows(t *testing.T) {
@@ -150,7 +151,8 @@ LINE  OVERRIDE              BEFORE    AFTER
    3  "top-up" of org=full  -         monthly +100, until 2026-02-01 00:00 UTC
    5  "plan" of org=late    -         no plan
 `)
-	same(t, "nothing has changed", c.firstLine("why --param org=acme"), "0 No limit of org=acme refuses now, or has refused in the last ten minutes")
+	same(t, "nothing has changed", c.firstLine("why --param org=acme"),
+		"0 No limit of org=acme refuses now, and weir remembers no recent refusal")
 }
 
 func TestDryRunOfOneRowSaysThatCountsAreUnknown(t *testing.T) {

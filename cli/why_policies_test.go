@@ -44,7 +44,7 @@ func TestWhyTellsAPaidFeatureFromABan(t *testing.T) {
 func TestWhyFindsALockout(t *testing.T) {
 	t.Parallel()
 	c := startThree(t, "version: 1\nallowances: {log_in: {tries: {kind: lockout, key: account, limit: 2, window: 15m}}}")
-	const free = "0 Account k is not limited now, and was not refused in the last ten minutes\n"
+	const free = "0 Account k is not limited now, and weir remembers no recent refusal\n"
 	const uncounted = "0 Account k" + unknown + "\n"
 	for _, want := range []string{uncounted, free} {
 		same(t, "before", c.run("why --account k"), want)
@@ -95,7 +95,7 @@ func TestWhyIsBriefForAHealthyCustomer(t *testing.T) {
 	t.Parallel()
 	c := startThree(t, withBucketM("limit: 15, period: month, key: [params.org]}, user: {limit: 5, window: 1h", "m, user"))
 	c.Decide(requestOrg)
-	same(t, "why", c.run(whyOrg), `0 No limit of org=a refuses now, or has refused in the last ten minutes
+	same(t, "why", c.run(whyOrg), `0 No limit of org=a refuses now, and weir remembers no recent refusal
 This holds unless your API sends a plan or a limit with the request
 Not examined: user
 user needs the account: add --account ID

@@ -92,7 +92,7 @@ func TestStatusPageKeepsItsFirstScreenTrue(t *testing.T) {
 		t.Parallel()
 		s := flooded(t, `{"account":"1001","ip":"203.0.113.7"}`)
 		s.click("#busy-networks a")
-		s.shows("#reason", "No caller without an account was refused in the last ten minutes. Accounts in this network were not examined.")
+		s.shows("#reason", "weir remembers no recent refusal of a caller without an account. Accounts in this network were not examined.")
 	})
 	t.Run("a long name leaves space for the rest", func(t *testing.T) {
 		t.Parallel()

@@ -413,6 +413,6 @@ func TestStatusPageSaysThatItDoesNotKnowACustomer(t *testing.T) {
 	d.open(supportToken, "#params.org=Acme")
 	d.shows("#reason", "org=Acme"+unknown)
 	d.enter("search", "org=acme")
-	d.shows("#reason", "No limit of org=acme refuses now, or has refused in the last ten minutes.")
+	d.shows("#reason", "No limit of org=acme refuses now, and weir remembers no recent refusal.")
 	d.shows("#find label", "Find a customer") // no bucket counts API keys
 }

@@ -34,7 +34,7 @@ routes: {"GET /:org": [user, monthly]}`
 	s := newShop(t, func(c *daemon.Config) { c.Policy = nodetest.ParsePolicy(t, rules) })
 	s.post("/v1/decide", nodetest.Array(5, `{"method":"GET","path":"/acme","caller":{"account":"1"}}`))
 	s.open("#params.org=acme")
-	s.shows("#reason", "No limit of org=acme refuses now, or has refused in the last ten minutes.")
+	s.shows("#reason", "No limit of org=acme refuses now, and weir remembers no recent refusal.")
 	s.shows("#doubts p", "Not examined: user.", "user needs the account: search for that.")
 }
 

@@ -45,7 +45,7 @@ func (r *reasons) describeFree(caller string) string {
 	case r.findsNothing():
 		return caller + " has no count, override or recent refusal that weir can find\n"
 	case r.lacksCaller() && len(r.Refusals) == 0:
-		return "No limit of " + caller + " refuses now, or has refused in the last ten minutes\n"
+		return "No limit of " + caller + " refuses now, and weir remembers no recent refusal\n"
 	case len(r.Refusals) > 0:
 		last := &r.Refusals[0]
 		if last.Reason != "no_identity" { // which refuses until the API server sends an address
@@ -55,9 +55,9 @@ func (r *reasons) describeFree(caller string) string {
 	case len(r.Limits) > 0, len(r.Shadow) > 0:
 		return caller + " is not limited now\n"
 	case r.isSearch && len(r.Missing)+len(r.Overrides) == 0: // a quota can be spent without a refusal
-		return caller + " was not refused in the last ten minutes; a peek shows what it has left\n"
+		return caller + " has no recent refusal that weir remembers; a peek shows what it has left\n"
 	}
-	return caller + " is not limited now, and was not refused in the last ten minutes\n"
+	return caller + " is not limited now, and weir remembers no recent refusal\n"
 }
 
 // findsNothing reports whether weir has looked for a customer in vain, as it does if the name is wrong.

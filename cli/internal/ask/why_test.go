@@ -32,7 +32,7 @@ func TestWhyBeginsWithASentenceForTheCustomer(t *testing.T) {
 		found adminapi.Explanation
 		want  string
 	}{
-		{"never refused", adminapi.Explanation{}, `Account 1001 is not limited now, and was not refused in the last ten minutes
+		{"never refused", adminapi.Explanation{}, `Account 1001 is not limited now, and weir remembers no recent refusal
 `},
 		{"refused earlier", adminapi.Explanation{Refusals: []customers.Refusal{earlier, full}}, `Account 1001 is not limited now. It was last refused at 19:58:44 ` + zone + ` by bucket messages:send
 

@@ -77,10 +77,10 @@ function notRefused({ verdict, refusals: [r], missing, incomplete, unexamined, i
   if (r) return `Not limited now. ${last}`;
   if (isUnknown) return `${labelOf(subject)} has no count, override or recent refusal that weir can find.`;
   const lacksAccount = unexamined.length && hasOnlyParams(subject);
-  if (lacksAccount) return `No limit of ${labelOf(subject)} refuses now, or has refused in the last ten minutes.`;
+  if (lacksAccount) return `No limit of ${labelOf(subject)} refuses now, and weir remembers no recent refusal.`;
   const isNetwork = subject.ip?.includes("/");
-  if (isNetwork) return "No caller without an account was refused in the last ten minutes. Accounts in this network were not examined.";
-  return "Not limited now, and not refused in the last ten minutes.";
+  if (isNetwork) return "weir remembers no recent refusal of a caller without an account. Accounts in this network were not examined.";
+  return "Not limited now, and weir remembers no recent refusal.";
 }
 
 let shown = { refusals: [] };
