@@ -5,7 +5,6 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"strings"
 	"sync"
 )
 
@@ -16,23 +15,6 @@ func addressOf(r *http.Request) string {
 	}
 	if _, err := netip.ParseAddr(r.RemoteAddr); err == nil {
 		return r.RemoteAddr // middleware for proxies leaves no port
-	}
-	return ""
-}
-
-// forwardedAddress returns the address that the outermost trusted proxy has appended to X-Forwarded-For, or "".
-// It reads from the right, because the visitor may have written the rest.
-func forwardedAddress(h http.Header, trustedHops int) string {
-	if trustedHops <= 0 {
-		return ""
-	}
-	list, entry := strings.Join(h["X-Forwarded-For"], ","), ""
-	for range trustedHops {
-		comma := strings.LastIndexByte(list, ',')
-		list, entry = list[:max(comma, 0)], list[comma+1:]
-	}
-	if ip := parseAddress(strings.TrimSpace(entry)); ip.IsValid() {
-		return ip.String()
 	}
 	return ""
 }

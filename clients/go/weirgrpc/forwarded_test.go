@@ -2,6 +2,7 @@ package weirgrpc
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
@@ -42,5 +43,14 @@ func TestInterceptorWarnsOnceOfAProxy(t *testing.T) {
 			same(t, "error", err, nil)
 			same(t, c.key+": "+c.value, strings.Count(log.String(), "if a proxy is in front"), c.want)
 		}
+	}
+}
+
+func TestInterceptorTrustsOnlyItsOwnHops(t *testing.T) {
+	ctx := peer.NewContext(t.Context(), &peer.Peer{Addr: &net.TCPAddr{IP: net.IPv4(10, 0, 0, 1), Port: 1}})
+	ctx = metadata.NewIncomingContext(ctx, metadata.Pairs("x-forwarded-for", "192.0.2.1, 203.0.113.7", "x-forwarded-for", "10.0.0.2"))
+	for hops, want := range map[int]string{0: "10.0.0.1", 1: "10.0.0.2", 2: "203.0.113.7", 4: "10.0.0.1"} {
+		options := Options{TrustedHops: hops}
+		same(t, fmt.Sprint(hops, " hops"), options.request(ctx, "/a.B/C", nil).Caller.IP, want)
 	}
 }

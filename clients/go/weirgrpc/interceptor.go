@@ -10,6 +10,7 @@
 package weirgrpc
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -20,16 +21,21 @@ import (
 	"sync"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 
 	weir "weir/clients/go"
+	"weir/clients/go/internal/address"
 )
 
 // Options configure an interceptor. The zero value counts all calls by the address of their peer.
 type Options struct {
-	// Caller returns the sender of a call. If its IP is empty, the peer's address is used. Behind a proxy
-	// that is the proxy's address, which all clients share, so Caller must set the IP.
+	// Caller returns the sender of a call. If its IP is empty, the interceptor fills in the client's address.
 	Caller func(context.Context) weir.Caller
+
+	// TrustedHops is the number of addresses that your own proxies append to x-forwarded-for, as in [weir.Options].
+	// With 0, a call counts by its peer, so all clients behind a proxy share one count.
+	TrustedHops int
 
 	// Prepare may change the request to weir, except for CanWait. Its Path is the call's full method, and Params is not nil.
 	// message is that of a unary call, and nil for a stream. If Prepare returns false, the call goes ahead without a decision.
@@ -116,7 +122,7 @@ func (o *Options) request(ctx context.Context, method string, message any) *weir
 		request.Caller = o.Caller(ctx)
 	}
 	if request.Caller.IP == "" {
-		request.Caller.IP = addressOf(ctx)
+		request.Caller.IP = o.clientAddress(ctx)
 	}
 	if o.Prepare == nil {
 		return request
@@ -130,6 +136,14 @@ func (o *Options) request(ctx context.Context, method string, message any) *weir
 		request.Path = ""
 	}
 	return request
+}
+
+// clientAddress returns the address that the trusted proxies name, or else the peer's.
+func (o *Options) clientAddress(ctx context.Context) string {
+	if o.TrustedHops == 0 {
+		return addressOf(ctx)
+	}
+	return cmp.Or(address.Forwarded(metadata.ValueFromIncomingContext(ctx, "x-forwarded-for"), o.TrustedHops), addressOf(ctx))
 }
 
 // addressOf returns the IP address of a call's peer. It is empty for a Unix socket, whose name the peer can choose.
