@@ -152,7 +152,7 @@ func lineOf(data []byte, c rune) int {
 // DecimalComma reports whether the file may come from a locale in which 10,000 means ten.
 func (r *Reader) DecimalComma() bool { return r.csv.Comma == ';' }
 
-// Next returns the next row that has a value, with a cell for each column, and its line. At the end the
+// Next returns the next row that has a value, and its line. A row may have fewer cells than the header. At the end the
 // error is io.EOF. Other errors name their line, and Next can go on after them. A row that is too long ends the table.
 func (r *Reader) Next() (row []Cell, line int, err error) {
 	for !r.body.isCut {
@@ -182,10 +182,10 @@ func (r *Reader) Next() (row []Cell, line int, err error) {
 }
 
 func (r *Reader) row(cells []string) ([]Cell, error) {
-	row := make([]Cell, len(r.Header))
+	row := make([]Cell, min(len(cells), len(r.Header)))
 	for i, cell := range cells {
 		if r.csv.Comma == ',' && i > 0 && len(cell) == 3 && isDigits(cell) && len(cells[i-1]) <= 3 && isDigits(cells[i-1]) &&
-			(cell == "000" || len(cells) != len(row)) {
+			(cell == "000" || len(cells) != len(r.Header)) {
 			return nil, fmt.Errorf("%[1]s,%[2]s is two cells; write %[1]s%[2]s, or put it in quotes", cells[i-1], cell)
 		}
 		if i < len(row) && r.Header[i] != "" {

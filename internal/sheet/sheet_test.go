@@ -24,6 +24,7 @@ func readAll(file string) string {
 		var row []Cell
 		var line int
 		if row, line, err = r.Next(); err == nil {
+			row = append(row, "")
 			rows = append(rows, fmt.Sprintf("%d:%s=%s", line, row[0].Text(), row[1].Text()))
 		}
 	}

@@ -21,3 +21,13 @@ func TestReaderRefusesHugeRowsAndHeaders(t *testing.T) {
 		}
 	}
 }
+
+func TestAShortRowDoesNotTakeTheWidthOfTheHeader(t *testing.T) {
+	r, err := NewReader([]byte("org,n"+strings.Repeat(",", 16_000)+"\na,1"), func([]string) bool { return true })
+	if err != nil {
+		t.Fatal(err)
+	}
+	if row, _, err := r.Next(); cap(row) != 2 || err != nil {
+		t.Errorf("got room for %d cells and %v, want 2", cap(row), err)
+	}
+}

@@ -65,7 +65,7 @@ func orderOfDates(data []byte, names *columnNames, at int) (shown sheet.Order) {
 		row, _, err := rows.Next()
 		if err == io.EOF {
 			return shown
-		} else if err == nil {
+		} else if at < len(row) {
 			shown |= sheet.OrderOf(row[at].Text())
 		}
 	}
@@ -80,13 +80,14 @@ func (r *overrideReader) next() (j override.JSON, line int, err error) {
 	}
 	r.forgetLastRow()
 	isExported := false
-	for i, c := range r.columns {
-		if c == ignored || row[i].IsEmpty() {
+	for i, cell := range row {
+		c := r.columns[i]
+		if c == ignored || cell.IsEmpty() {
 			continue
 		}
 		isExported = isExported || c.field == "at"
-		r.review(c, row[i], line)
-		if err := r.read(&j, c, row[i]); err != nil {
+		r.review(c, cell, line)
+		if err := r.read(&j, c, cell); err != nil {
 			r.forgetLastRow()
 			return j, line, fmt.Errorf("line %d: %s: %w", line, c, err)
 		}
