@@ -15,6 +15,9 @@ func forgedAddress(serial int) string {
 // public, but it has no visitors either: it was that of 6to4's relays (RFC 7526).
 func publicAddress(serial int) string { return fmt.Sprint("192.88.99.", 1+serial%254) }
 
+// maxEntries is the longest list of addresses that the probe forges.
+const maxEntries = 8
+
 // variant is another value of a forged header, which is tried if the earlier ones are refused.
 type variant struct {
 	name  string
@@ -40,8 +43,11 @@ func addresses(r request) family {
 				return strings.Join(append(slices.Repeat([]string{prefix + address(serial)}, entries), given...), ", ")
 			}
 		}
-		add(header, list(forgedAddress, 1), variant{"a public address", list(publicAddress, 1)},
-			variant{"several entries", list(publicAddress, 8)}, variant{"two entries", list(publicAddress, 2)})
+		variants := []variant{{"a public address", list(publicAddress, 1)}, {"several entries", list(publicAddress, maxEntries)}}
+		for entries := 2; entries < maxEntries; entries++ {
+			variants = append(variants, variant{fmt.Sprint(entries, " entries"), list(publicAddress, entries)})
+		}
+		add(header, list(forgedAddress, 1), variants...)
 	}
 	// Addresses that the user gives stand for those of a proxy, so they stay at the end.
 	addList("X-Forwarded-For", "", r.header.Values("X-Forwarded-For"))

@@ -78,11 +78,11 @@ Exit status: 0 if the limit held, 1 for a fault, 2 if it could not tell.
 
 The probe needs no node, token or policy. It calls only the URL's host, and follows no redirect.
 
-It forges forwarding headers, X-Weir-*, User-Agent, Authorization and X-API-Key. Forged addresses are of 198.18.0.0/15 and 192.88.99.0/24, which no visitor has; X-Forwarded-For gets one entry, and then eight. It varies slashes, letter case and escapes, appends ;x, .json or a query, and /x after a script such as login.php, and tries HEAD for GET and method overrides. A finding with an innocent explanation, such as an answer from another handler, is a note, not a fault. With --other, it notes whether a second user shares the count.
+It forges forwarding headers, X-Weir-*, User-Agent, Authorization and X-API-Key. Forged addresses are of 198.18.0.0/15 and 192.88.99.0/24, which no visitor has; X-Forwarded-For and Forwarded get from one to eight entries. It varies slashes, letter case and escapes, appends ;x, .json or a query, and /x after a script such as login.php, and tries HEAD for GET and method overrides. A finding with an innocent explanation, such as an answer from another handler, is a note, not a fault. With --other, it notes whether a second user shares the count.
 
 Give --served 403 only if the application answers a wrong password with 403. That status can also mean a missing CSRF token, and such a request may be rejected before it is counted.
 
-The disguises take about 130 further requests, and up to four times --max more if forged credentials are served.
+The disguises take about 150 further requests, and up to four times --max more if forged credentials are served.
 To try method overrides, it also sends a POST as GET, and a PUT, PATCH or DELETE as POST.`
 }
 
