@@ -66,7 +66,11 @@ func estimateValues(text []byte) (n int) {
 		switch c {
 		case ',', '[', '{':
 			n++
-		case ':', '-', '?', '#': // a comment takes memory, too
+		case ':', '?': // in brackets they need no space
+			if isYAML {
+				n++
+			}
+		case '-', '#': // a comment takes memory, too
 			isInWord := i+1 < len(text) && text[i+1] > ' ' && text[i+1] < utf8.RuneSelf
 			if isYAML && !isInWord {
 				n++

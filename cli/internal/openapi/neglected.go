@@ -6,7 +6,7 @@ import (
 	"weir/policy"
 )
 
-// neglected is a server with operations that have their route only on other servers.
+// neglected is a server with operations that have their limit only on other servers.
 type neglected struct {
 	base  string
 	first string // of those operations
@@ -34,14 +34,15 @@ func neglectedBases(p *policy.Policy, o *operation) []string {
 	if len(o.bases) == 1 {
 		return nil
 	}
-	isSpecific := func(r *policy.Route) bool { return r.Path != "/*" }
-	hasRoute := func(t target) bool { return slices.ContainsFunc(t.certainRoutes(p, o.method), isSpecific) }
+	hasLimit := func(t target) bool { return slices.ContainsFunc(t.certainRoutes(p, o.method), isSpecificLimit) }
 	without := slices.DeleteFunc(slices.Clone(o.bases), func(base string) bool {
 		t := []target{{o, segmentsOf(base + o.path)}}
-		return slices.ContainsFunc(append(t, withVersion(t)...), hasRoute)
+		return slices.ContainsFunc(append(t, withVersion(t)...), hasLimit)
 	})
 	if len(without) == len(o.bases) {
 		return nil
 	}
 	return without
 }
+
+func isSpecificLimit(r *policy.Route) bool { return r.Path != "/*" && len(r.Buckets) > 0 }

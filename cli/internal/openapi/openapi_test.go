@@ -9,7 +9,8 @@ import (
 )
 
 func policyWith(t testing.TB, routes ...string) *policy.Policy {
-	p, _, err := file.Parse("policy", []byte("version: 1\nroutes: {'"+strings.Join(routes, "': [], '")+"': []}"))
+	const head = "version: 1\nbuckets: {b: {limit: 1, window: 1m}}\n"
+	p, _, err := file.Parse("policy", []byte(head+"routes: {'"+strings.Join(routes, "': [b], '")+"': [b]}"))
 	if err != nil {
 		t.Fatal(err)
 	}

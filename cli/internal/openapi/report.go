@@ -66,7 +66,7 @@ func (r *Report) String() string {
 
 func writeNeglected(b *strings.Builder, servers []neglected) {
 	if len(servers) > 0 {
-		b.WriteString("Operations that have their route only on another server (--base-path chooses the servers):\n")
+		b.WriteString("Operations that have their limit only on another server (--base-path chooses the servers):\n")
 	}
 	for _, s := range servers {
 		line := "with the prefix " + s.base + ": " + s.first

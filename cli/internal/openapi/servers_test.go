@@ -1,8 +1,11 @@
 package openapi
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+
+	"weir/policy/file"
 )
 
 func compare(t *testing.T, document, routes string, basePaths ...string) string {
@@ -29,7 +32,7 @@ func same(t *testing.T, what, got, want string) {
 func TestCompareNamesEachServerWithoutALimit(t *testing.T) {
 	const (
 		paths   = "\npaths: {/login: {post: }}"
-		heading = "Operations that have their route only on another server (--base-path chooses the servers):\n"
+		heading = "Operations that have their limit only on another server (--base-path chooses the servers):\n"
 		unknown = ", whose prefix depends on the document's URL (--base-path)\n"
 		shop    = heading + "  with the prefix /shop: POST /shop/login\n"
 	)
@@ -54,6 +57,20 @@ func TestCompareNamesEachServerWithoutALimit(t *testing.T) {
 	same(t, "both routes", compare(t, two, "ANY /login,ANY /shop/login", "/", "/shop"), falls+"0 of 2\n"+fits)
 	same(t, "two base paths", compare(t, two, "ANY /shop/login", "/", "/shop"),
 		falls+"0 of 2\n"+heading+"  without a prefix: POST /login and 1 more\n"+fits)
+}
+
+func TestARouteWithoutBucketsIsNoLimitForAServer(t *testing.T) {
+	d, _ := parse([]byte(v3 + "servers: [{url: /}, {url: /shop}]\npaths: {/login: {post: }, /about: {get: }}"))
+	for routes, want := range map[string]string{
+		"POST /login: [b], ANY /shop/*: []":                        "[{/shop POST /shop/login 0}]",
+		"POST /login: [b], POST /shop/login: [b], ANY /shop/*: []": "[]",
+	} {
+		p, _, err := file.Parse("policy", []byte("version: 1\nbuckets: {b: {limit: 1, window: 1m}}\nroutes: {"+routes+", '*': []}"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		same(t, routes, fmt.Sprint(d.Compare(p, Options{}).neglected), want)
+	}
 }
 
 func TestCompareFindsAPatternBehindReferences(t *testing.T) {

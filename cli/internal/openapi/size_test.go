@@ -48,9 +48,11 @@ func TestParseRefusesWhatWouldFillTheMemory(t *testing.T) {
 		paths += fmt.Sprintf("%s/%d: {get: }, ", strings.Repeat("/a", 500), i)
 	}
 	for name, c := range map[string]struct{ text, want string }{
-		"a list in brackets": {v3 + "x: [" + strings.Repeat("a,", 2_000_000) + "]", values},
-		"a list in lines":    {v3 + "x:\n" + strings.Repeat("-\n", 2_000_000), values},
-		"JSON":               {`{"openapi": "3.1.0", "x": [` + strings.Repeat("1,", 2_000_000) + "1]}", values},
+		"a list in brackets":   {v3 + "x: [" + strings.Repeat("a,", 2_000_000) + "]", values},
+		"pairs without spaces": {v3 + "x: [" + strings.Repeat(`"a":"b",`, 1_000_000) + "]", values},
+		"keys without spaces":  {v3 + "x: [" + strings.Repeat("?a,", 1_000_000) + "]", values},
+		"a list in lines":      {v3 + "x:\n" + strings.Repeat("-\n", 2_000_000), values},
+		"JSON":                 {`{"openapi": "3.1.0", "x": [` + strings.Repeat("1,", 2_000_000) + "1]}", values},
 		"servers": {
 			v3 + "servers: [" + servers + "]\npaths: {" + paths + "}",
 			"the paths of all operations on all servers have more than 2,000,000 segments; leave out some servers",
