@@ -67,7 +67,7 @@ const (
 	loggedLogin   = `CLF "POST /login HTTP/1.1" 200 5 "-" "curl/8"`
 	directLogin   = `192.0.2.1 - - ` + loggedLogin
 	balancedLogin = `10.0.0.9 - - ` + loggedLogin
-	haproxyLogin  = `10.0.0.9:4711 [01/Jan/2026:12:00:00.000] web app/one 0/0/1/1/2 200 5 - - ---- 1/1/0/0/0 0/0 `
+	haproxyLogin  = `10.0.0.9:4711 [01/Jan/2026:12:00:00.NUM] web app/one 0/0/1/1/2 200 5 - - ---- 1/1/0/0/0 0/0 `
 )
 
 func caddyLogin(client, header, duration string) string {
@@ -84,12 +84,7 @@ func TestReplayFindsTheVisitorAsANodeDoes(t *testing.T) {
 		{name: "Caddy", line: caddyLogin("10.0.0.9", forged, "0.002"), hops: 2, flags: flag, want: oneVisitor},
 		{name: "Caddy without the flag", line: caddyLogin("203.0.113.NUM", forged, "0.002"), hops: 2, want: oneVisitor},
 		{name: "Caddy behind two", line: caddyLogin("10.0.0.9", forged+", 10.0.1.NUM", "0.002"), hops: 3, flags: flag, want: oneVisitor},
-		{name: "Caddy, many", line: caddyLogin("10.0.0.9", "192.0.2.NUM", "0.002"), hops: 2, want: manyVisitors, says: "!" + flag},
-		{
-			name: "Caddy, a direct visitor", line: strings.ReplaceAll(caddyLogin("10.0.0.9", "192.0.2.NUM", "0.002"), "10.0.0.9", "203.0.113.5"),
-			hops: 2, want: oneVisitor, says: flag,
-		},
-		{name: "with the peer", line: balancedLogin + ` "192.0.2.NUM, 10.0.0.9"`, hops: 2, flags: flag, want: "1:", says: "may be misread"},
+		{name: "Caddy, many", line: caddyLogin("10.0.0.9", "192.0.2.NUM", "0.002"), hops: 2, flags: flag, want: manyVisitors},
 		{name: "a later field", line: balancedLogin + ` "192.0.2.1" (10.0.1.NUM)`, flags: flag, want: oneVisitor},
 		{name: "a later empty field", line: balancedLogin + ` "192.0.2.1" (-)`, flags: flag, want: oneVisitor},
 		{name: "Caddy alone", line: caddyLogin("10.0.0.9", forged, "0.002"), want: oneVisitor, says: "!raise client_ip"},
@@ -98,7 +93,7 @@ func TestReplayFindsTheVisitorAsANodeDoes(t *testing.T) {
 		{name: "Traefik, many", line: "192.0.2.NUM" + traefik, hops: 2, flags: flag, want: manyVisitors},
 		{name: "Traefik, too few hops", line: forged + traefik, want: oneVisitor, says: "raise client_ip"},
 		{name: "Traefik's JSON", line: traefikJSON + forged + `"}`, hops: 2, want: oneVisitor},
-		{name: "nginx", line: balancedLogin + ` "` + forged + `"`, hops: 2, flags: flag, want: oneVisitor},
+		{name: "nginx", line: balancedLogin + ` "` + forged + `"`, hops: 2, flags: flag + " --missing-hops=1", want: oneVisitor},
 		{name: "nginx with one hop", line: balancedLogin + ` "` + forged + `"`, flags: flag, want: oneVisitor},
 		{name: "too many hops", line: balancedLogin + ` "192.0.2.NUM"`, hops: 3, flags: flag, want: "2:", says: "30 requests not decided"},
 		{name: "HAProxy", line: haproxyLogin + `{` + forged + `} "POST /login HTTP/1.1"`, hops: 2, flags: flag, want: oneVisitor},
@@ -107,6 +102,61 @@ func TestReplayFindsTheVisitorAsANodeDoes(t *testing.T) {
 			name: "Envoy's JSON", line: `{"start_time":"ISO","method":"POST","path":"/login","x_forwarded_for":"` + forged + `,10.0.0.9"}`, hops: 2,
 			want: oneVisitor,
 		},
+	})
+}
+
+func TestReplayAsksWhetherTheHeaderIsComplete(t *testing.T) {
+	const flag, complete, asks = "--forwarded-for", " --missing-hops=0", "pass --missing-hops 0 if"
+	const app, cdn = balancedLogin + ` "192.0.2.1, 10.0.1.NUM"`, balancedLogin + ` "192.0.2.1, 203.0.113.NUM"`
+	const added, arrived = `10.0.1.NUM - - ` + loggedLogin + ` "192.0.2.1, 10.0.1.NUM"`, balancedLogin + ` "192.0.2.NUM"`
+	const own, ownTime = `{"@timestamp":"ISO","method":"POST","path":"/login","x_forwarded_for":"192.0.2.1`, "--time-field=@timestamp"
+	forger := strings.Replace(balancedLogin, "CLF", "[01/Jan/2026:12:00:02 +0000]", 1) + ` "203.0.113.1, 192.0.2.1"` + "\n"
+	checkReplays(t, []replayCase{
+		{name: "an application", line: app, hops: 2, flags: flag, want: "2:", says: `log:1 has "192.0.2.1, 10.0.1.1"`},
+		{name: "an application, said", line: app, hops: 2, flags: flag + complete, want: oneVisitor, says: "!" + asks},
+		{name: "one balancer", line: balancedLogin + ` "192.0.2.NUM, 10.0.1.1"`, hops: 2, flags: flag, want: "2:", says: asks},
+		{name: "a CDN", line: cdn, hops: 2, flags: flag, want: "2:", says: asks},
+		{name: "among health checks", line: strings.Repeat(directLogin+"\n", 30) + app, hops: 2, flags: flag, want: "2:", says: asks},
+		{name: "with the peer", line: added, hops: 2, flags: flag, want: "2:", says: asks},
+		{name: "with the peer, said", line: added, hops: 2, flags: flag + complete, want: oneVisitor},
+		{name: "Envoy's own fields", line: own + `,10.0.1.NUM"}`, hops: 2, flags: ownTime, want: "2:", says: asks},
+		{name: "Envoy's own fields, said", line: own + `,10.0.1.NUM"}`, hops: 2, flags: ownTime + complete, want: oneVisitor},
+		{name: "nginx's own fields", line: own + `"}`, hops: 2, flags: ownTime, want: oneVisitor, says: "!" + asks},
+		{name: "nginx", line: arrived, hops: 2, flags: flag, want: manyVisitors, says: "!" + asks},
+		{name: "one forger", line: loginLog(arrived) + forger, hops: 2, flags: flag, want: "0: 31 requests, 0 refused, 30 callers"},
+		{name: "no number of hops", line: arrived, flags: "--missing-hops=-1", want: "2:", says: "-1 is not between 0 and 1000"},
+	})
+}
+
+func TestReplayApprovesNoVisitorsWhoGet403(t *testing.T) {
+	const forbidden, flag = "30 of 30 requests have too few addresses", "--forwarded-for"
+	const envoy = `[ISO] "POST /login HTTP/1.1" 200 - 0 5 9 8 "192.0.2.NUM" "curl/8" "id" "example.org" "10.0.0.5:80"`
+	const traefik = `{"StartUTC":"ISO","RequestMethod":"POST","RequestPath":"/login",` +
+		`"ClientAddr":"192.0.2.NUM:1","ClientHost":"192.0.2.NUM"}`
+	direct := strings.ReplaceAll(caddyLogin("10.0.0.9", "", "0.002"), "10.0.0.9", "192.0.2.NUM")
+	balanced := caddyLogin("10.0.0.9", "198.51.100.NUM", "0.002")
+	checkReplays(t, []replayCase{
+		{name: "Caddy may not trust its peer", line: balanced, hops: 2, want: "2:", says: "trusted_proxies lists it, pass " + flag},
+		{name: "Caddy without a balancer", line: direct, hops: 2, want: "2:", says: forbidden},
+		{name: "Caddy with one hop", line: direct, want: manyVisitors},
+		{name: "Caddy before a proxy", line: direct, hops: 2, flags: "--missing-hops=2", want: manyVisitors},
+		{name: "a third", line: balanced + "\n" + balanced + "\n" + direct, hops: 2, flags: flag, want: "2:", says: "30 of 90 requests"},
+		{
+			name: "a key of its own", line: balanced + "\n" + direct, hops: 2, bucket: "window: 1m, key: [ip]", flags: flag,
+			want: "2:", says: "30 of 60 requests have too few addresses",
+		},
+		{
+			name: "fewer than are tolerated", line: balanced + "\n" + balanced + "\n" + direct, hops: 2, flags: flag + " --max-refused=34%",
+			want: "0: 90 requests, 0 refused", says: "30 requests not decided",
+		},
+		{name: "Traefik", line: traefik, hops: 2, want: "2:", says: forbidden},
+		{name: "Envoy", line: envoy, hops: 2, want: "2:", says: forbidden},
+		{name: "Envoy before a proxy", line: envoy, hops: 2, flags: "--missing-hops=1", want: manyVisitors},
+		{
+			name: "nginx", line: balancedLogin + ` "192.0.2.NUM"` + "\n" + balancedLogin, hops: 2, flags: flag,
+			want: "2:", says: "30 of 60 requests",
+		},
+		{name: "nginx has found the visitor", line: "192.0.2.NUM - - " + loggedLogin, hops: 2, want: manyVisitors},
 	})
 }
 
@@ -120,7 +170,7 @@ func TestReplayReadsTheHeaderOrFails(t *testing.T) {
 	} {
 		for _, list := range []string{"192.0.2.NUM", "203.0.113.1, 192.0.2.NUM"} {
 			line := strings.Replace(format, "LIST", list, 1)
-			cases = append(cases, replayCase{name: line, line: line, hops: 2, flags: "--forwarded-for", want: manyVisitors})
+			cases = append(cases, replayCase{name: line, line: line, hops: 2, flags: "--forwarded-for --missing-hops=1", want: manyVisitors})
 		}
 	}
 	for _, line := range []string{
@@ -138,6 +188,7 @@ func TestReplayReadsTheHeaderOrFails(t *testing.T) {
 
 func TestReplayRespectsTheUnitOfDurations(t *testing.T) {
 	const doubt = "unit is in doubt"
+	assets := strings.Repeat(strings.Replace(directLogin, "POST /login", "GET /a.css", 1)+" 0.231\n", 12)
 	caddy := func(duration string) string { return caddyLogin("10.0.0.9", "", duration) }
 	checkReplays(t, []replayCase{
 		{name: "morgan", line: directLogin + " SLOW.507 ms", want: oneVisitor, says: "!duration"},
@@ -148,6 +199,10 @@ func TestReplayRespectsTheUnitOfDurations(t *testing.T) {
 		{name: "only long polls", line: directLogin + " rt=SLOW.001", flags: "--reorder=1h", want: noneRefused, says: "!" + doubt},
 		{name: "Caddy's long polls", line: caddy("SLOW.5"), flags: "--reorder=1h", want: noneRefused, says: "!" + doubt},
 		{name: "no unit", line: directLogin + " SLOW.507", want: "2:", says: "sorted log out of order, so their " + doubt},
+		{name: "a few are slow", line: assets + directLogin + " SLOW.507", want: "2:", says: doubt},
+		{name: "a few, reordered", line: assets + directLogin + " SLOW.507", flags: "--reorder=1h", want: "2:", says: doubt},
+		{name: "a few, said", line: assets + directLogin + " SLOW.507", flags: "--duration-unit=ms", want: "1: 390 requests, 20 refused"},
+		{name: "the remedy for nginx", line: directLogin + " NUM.507", want: "2:", says: "--duration-unit s for seconds"},
 		{name: "no advice to reorder", line: directLogin + " SLOW.507", want: "2:", says: "!--reorder"},
 		{name: "reordered", line: directLogin + " SLOW.507", flags: "--reorder=1h", want: "2: 30 requests, 0 refused", says: doubt},
 		{name: "said to be ms", line: directLogin + " SLOW.507", flags: "--duration-unit=ms", want: oneVisitor, says: "!" + doubt},
@@ -195,10 +250,27 @@ func TestReplayCountsEachRequestOfAVisitorOnce(t *testing.T) {
 func TestReplayTakesOnlyAUserForAnAccount(t *testing.T) {
 	const traefik = `{"StartUTC":"ISO","RequestMethod":"POST","RequestPath":"/login","ClientHost":"192.0.2.1","ClientUsername":"uNUM",` +
 		`"DownstreamStatus":401}`
+	limited := "192.0.2.1 - uNUM " + strings.Replace(loggedLogin, "200", "429", 1)
+	forbidden := "192.0.2.NUM - ann " + strings.Replace(loggedLogin, "200", "403", 1)
+	caddy := func(address, user, status string) string {
+		return `{"ts":UNIX,"user_id":"` + user + `","status":` + status +
+			`,"request":{"remote_ip":"` + address + `","method":"POST","uri":"/login"}}`
+	}
 	checkReplays(t, []replayCase{
 		{name: "wrong passwords", line: "192.0.2.1 - uNUM " + strings.Replace(loggedLogin, "200", "401", 1), want: oneVisitor},
 		{name: "wrong passwords at Traefik", line: traefik, want: oneVisitor},
-		{name: "names that a limiter refuses", line: "192.0.2.1 - uNUM " + strings.Replace(loggedLogin, "200", "429", 1), want: oneVisitor},
+		{name: "names that a limiter refuses", line: limited, want: "2: 30 requests, 20 refused", says: "pass --refused-names account if"},
+		{name: "they are tried", line: limited, flags: "--refused-names=address", want: oneVisitor, says: "!--refused-names"},
+		{name: "they are users", line: limited, flags: "--refused-names=account", want: manyVisitors, says: "!--refused-names"},
+		{name: "neither", line: limited, flags: "--refused-names=no", want: "2:", says: "write account or address"},
+		{name: "one forbidden name", line: forbidden, want: "2: 30 requests, 0 refused", says: "30 of 30 requests have a name"},
+		{
+			name: "let in elsewhere", line: `192.0.2.1 - ann CLF "GET / HTTP/1.1" 200 5` + "\n" + forbidden, flags: "--path=/login",
+			want: oneVisitor,
+		},
+		{name: "Caddy forbids a user", line: caddy("192.0.2.NUM", "ann", "403"), want: oneVisitor, says: "!--refused-names"},
+		{name: "Caddy is down", line: caddy("192.0.2.1", "uNUM", "503"), want: manyVisitors},
+		{name: "an application behind Caddy", line: caddy("192.0.2.1", "uNUM", "401"), want: manyVisitors},
 		{
 			name: "users that a limiter refuses",
 			line: "192.0.2.1 - uNUM " + loggedLogin + "\n192.0.2.1 - uNUM " + strings.Replace(loggedLogin, "200", "429", 1),
@@ -246,6 +318,30 @@ func TestReplayRefundsByTheLoggedStatus(t *testing.T) {
 		"#Fields: time c-ip cs-method cs-uri-stem sc-status\nUNIX 192.0.2.1 POST /login 200",
 	} {
 		cases = append(cases, replayCase{name: line, line: line, bucket: refunds, want: noneRefused})
+	}
+	checkReplays(t, cases)
+}
+
+func TestReplayRefundsWhenARequestEnds(t *testing.T) {
+	const refunds, atOnce = "window: 1m, refund_on: [200]", "refunded 30 requests at once"
+	cases := []replayCase{{name: "no durations", line: directLogin, bucket: refunds, want: noneRefused, says: atOnce}}
+	for _, line := range []string{
+		`[ISO] "POST /login HTTP/1.1" 200 - 0 5 MILLIS 8 "192.0.2.1" "curl/8" "id" "example.org" "10.0.0.5:80"`,
+		`[ISO] "POST /login HTTP/1.1" 200 - via_upstream - "-" 0 5 MILLIS 8 "192.0.2.1" "x" "id" "example.org" ` +
+			`"10.0.0.5:80" in - - - - default`,
+		`{"start_time":"ISO","method":"POST","path":"/login","x_forwarded_for":"192.0.2.1","response_code":200,"duration":MILLIS}`,
+		directLogin + ` NUM "app@file" "http://10.0.0.5" MILLISms`,
+		`{"StartUTC":"ISO","RequestMethod":"POST","RequestPath":"/login","ClientHost":"192.0.2.1","DownstreamStatus":200,` +
+			`"Duration":MILLIS000000}`,
+		`192.0.2.1:4711 [01/Jan/2026:12:00:00.NUM] web app/one 0/0/1/1/MILLIS 200 5 - - ---- 1/1/0/0/0 0/0 "POST /login HTTP/1.1"`,
+		`ISO lb 192.0.2.1:4711 10.0.0.5:80 0.001 SECONDS 0.001 200 200 0 31 "POST http://example.org:80/login HTTP/1.1"`,
+		`{"timestamp":"ISO","httpRequest":{"remoteIp":"192.0.2.1","requestMethod":"POST","requestUrl":"/login","status":200,` +
+			`"latency":"SECONDSs"}}`,
+	} {
+		slow, quick := strings.NewReplacer("MILLIS", "4000", "SECONDS", "4.000"), strings.NewReplacer("MILLIS", "9", "SECONDS", "0.009")
+		cases = append(cases,
+			replayCase{name: "slow " + line, line: slow.Replace(line), bucket: refunds, want: oneVisitor, says: "!at once"},
+			replayCase{name: "quick " + line, line: quick.Replace(line), bucket: refunds, want: noneRefused})
 	}
 	checkReplays(t, cases)
 }

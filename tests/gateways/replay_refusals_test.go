@@ -35,7 +35,8 @@ var loggingProxies = map[string]loggingProxy{
 		balanced: [][2]string{{"# set_real_ip_from 10.0.0.0/8", "set_real_ip_from BALANCER"}, {"# real_ip_", "real_ip_"}},
 	},
 	"caddy": {
-		kind: "caddy", hops: 2, logs: [][2]string{{"\troute {", "\tlog {\noutput file LOG\n}\nroute {"}},
+		kind: "caddy", hops: 2, flags: []string{"--forwarded-for"},
+		logs:     [][2]string{{"\troute {", "\tlog {\noutput file LOG\n}\nroute {"}},
 		balanced: [][2]string{{"# trusted_proxies 10.0.0.0/8", "trusted_proxies BALANCER"}},
 	},
 	"traefik": {
@@ -52,7 +53,7 @@ var loggingProxies = map[string]loggingProxy{
 		logs: [][2]string{{"stat_prefix: api\n", "stat_prefix: api\n                access_log: [{typed_config: " +
 			`{"@type": type.googleapis.com/envoy.extensions.access_loggers.file.v3.FileAccessLog, path: "LOG"}}]` + "\n"}},
 	},
-	"nginx before weir proxy": {kind: "nginx", hops: 2, flags: []string{"--forwarded-for"}, config: `
+	"nginx before weir proxy": {kind: "nginx", hops: 2, flags: []string{"--forwarded-for", "--missing-hops=1"}, config: `
 events {}
 http {
   log_format main '$remote_addr - $remote_user [$time_local] "$request" $status $body_bytes_sent '

@@ -1,58 +1,81 @@
 package replay
 
 import (
+	"cmp"
 	"net/netip"
 	"strings"
 
 	"weir/internal/clientip"
 )
 
+// headerForm says how a format logs X-Forwarded-For. A node gets it with the peer of the last proxy.
+type headerForm uint8
+
+const (
+	eitherForm  headerForm = iota // proxies and applications write the format; weir assumes withoutPeer
+	withoutPeer                   // as it arrives at the last proxy
+	withPeer                      // as the node gets it
+)
+
 // chooseAddress decides between the logged address and X-Forwarded-For, as far as that does not depend on a policy.
-func (r *record) chooseAddress(forwardedFor bool) {
+func (r *record) chooseAddress(f *Format) {
+	r.setMissingHops(f.MissingHops)
 	switch {
 	case r.forwarded == "":
-	case forwardedFor:
-		r.endsWithPeer = strings.Contains(r.forwarded, ",") && clientip.Trim(lastOf(r.forwarded)) == r.address
+	case f.ForwardedFor:
 		r.address = r.forwarded
 		r.relayed = r.forwarded
 		r.hasHeader = true
 	default:
 		r.proxied = isAddressList(r.forwarded) && !listHas(r.forwarded, r.address)
 	}
-	if r.peer == "" {
-		return
-	}
 	switch {
+	case r.peer == "":
+		r.isPeer = f.ForwardedFor && !r.hasHeader
 	case r.address != r.peer && clientip.Trim(r.address) != clientip.Trim(r.peer):
 		r.needsHop = true
 		r.relayed = r.forwarded // Caddy's client_ip may be the first entry, which visitors can forge
-	case r.forwarded == "":
-		r.hasHeader = false // Traefik's ClientHost is only the peer
-	case mayBeBalancer(r.peer): // the log does not show whom Caddy's forward_auth trusts
-		r.relayed = r.forwarded
+	case r.relayed == "": // Caddy's log does not show whether its forward auth has passed a header on
+		r.isPeer = true
+		r.hasHeader = r.hasHeader && r.forwarded != "" // Traefik's ClientHost is only the peer
+	}
+	if r.form == withPeer && r.hasHeader {
+		r.relayed = r.address
 	}
 }
 
-func mayBeBalancer(peer string) bool {
-	addr, _ := clientip.Parse(peer)
-	return addr.IsPrivate() || addr.IsLoopback()
+func (r *record) setMissingHops(given *int) {
+	switch {
+	case given != nil:
+		r.missingHops = int16(*given)
+	case r.form != withPeer:
+		r.missingHops = 1
+		r.hopsAssumed = r.form == eitherForm
+	}
 }
 
-// client returns the address that a node with so many trusted hops finds.
-//
-// The node gets X-Forwarded-For with the peer of the last proxy. Only Envoy logs it so. Other servers log it as it
-// arrived, which is one entry shorter. With one hop that would leave only the peer, so the last entry counts.
+// client returns the address that a node with so many trusted hops finds, or "". If that is among the missing entries, it is the
+// logged address, or the last entry of the logged header.
 func (e *entry) client(hops int) string {
-	list := e.address
-	if e.usesRelayed(hops) {
-		list = e.relayed
-	} else if !strings.Contains(list, ",") && !strings.Contains(list, "=") {
-		return list
+	logged := hops - int(e.missingHops)
+	switch {
+	case e.isPeer && hops > 1 && logged > 0:
+		return ""
+	case e.usesRelayed(hops):
+		return clientip.FromList(e.relayed, max(logged, 1))
+	case strings.Contains(e.address, ","), strings.Contains(e.address, "="):
+		return clientip.FromList(e.address, max(logged, 1))
 	}
-	if !e.hasPeer {
-		hops = max(hops-1, 1)
+	return e.address
+}
+
+// hasTwoReadings reports whether the client would be another one if the logged header lacked no entry.
+func (e *entry) hasTwoReadings(hops int) bool {
+	if !e.hopsAssumed || hops == 1 {
+		return false
 	}
-	return clientip.FromList(list, hops)
+	other := clientip.FromList(cmp.Or(e.relayed, e.address), hops)
+	return other != "" && other != e.client(hops)
 }
 
 func (e *entry) usesRelayed(hops int) bool { return hops > 1 && e.relayed != "" }

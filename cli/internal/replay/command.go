@@ -33,7 +33,9 @@ type Command struct {
 	MaxKeys        int           `help:"Stop at more keys in all buckets together. Each takes about 100 bytes." default:"10000000" placeholder:"N" env:"-"`
 	DurationUnit   string        `help:"Unit of logged durations that name none: s, ms, us or ns." placeholder:"UNIT" env:"-"`
 	ForwardedFor   bool          `help:"Take the client from the logged X-Forwarded-For, not from the peer's address." env:"-"`
+	MissingHops    *int          `help:"Entries that proxies append to the logged X-Forwarded-For before a node gets it: 0 in an application's log, 1 in that of the last proxy." placeholder:"N" env:"-"`
 	IgnoreAccounts bool          `help:"Know callers only by address, even if the log names a user." env:"-"`
+	RefusedNames   string        `help:"What counts for a user whom the server has never let in: account or address." placeholder:"WHAT" env:"-"`
 
 	Path        []string `help:"Replay only these paths and those below, such as /api." group:"Filters, in which * stands for any text:" placeholder:"PATH" env:"-"`
 	ExcludePath []string `help:"Leave out these paths, such as '*.css,*.png'." group:"Filters, in which * stands for any text:" placeholder:"PATH" env:"-"`
@@ -73,7 +75,7 @@ Examples:
 
 Notes:
 
-Exit status: 0, or 1 above --max-refused, or 2 after an error. With --max-refused it is also 2 if no bucket counted a unit, if most lines could not be decided, or if the unit of durations is in doubt. Buckets that were not examined do not change it.
+Exit status: 0, or 1 above --max-refused, or 2 after an error. With --max-refused it is also 2 if no bucket counted a unit, if most lines could not be decided, if the unit of durations is in doubt, or if requests whose address or account is in doubt could change the verdict. Buckets that were not examined do not change it.
 
 These fields give the address and the account:
 
@@ -87,7 +89,7 @@ These fields give the address and the account:
 	Cloudflare's Logpush       ClientIP
 	Google Cloud               httpRequest.remoteIp
 
-Without --account-field, a 401 has no account, nor has a 403, 429 or 503 under a name that was never let in. A log must have a request in its first million lines and 64 MiB.
+Servers other than Caddy log any name that a visitor tries. So a 401 has no account, nor has a 403, 429 or 503 under a name that was never let in, unless you pass --refused-names account or --account-field. A log must have a request in its first million lines and 64 MiB.
 
 Convert a log that is neither JSON nor has #Fields to lines like this one:
 
@@ -117,20 +119,38 @@ func (c *Command) Execute(stdout, stderr io.Writer) (status int, err error) {
 	} else {
 		_, err = fmt.Fprint(stdout, report)
 	}
-	lines, untested := report.Skipped+report.Late+report.Requests, report.Skipped+report.Late+report.Undecided
-	switch {
-	case err != nil:
+	if err = cmp.Or(err, report.headerDoubt()); err != nil {
 		return console.ExitUsage, err
-	case tolerated == nil:
-	case report.Counted == 0:
-		return console.ExitUsage, errors.New("--max-refused: no request counted in a bucket; see the warnings")
-	case big.NewRat(100*report.Refused, report.Decided()).Cmp(tolerated) > 0:
-		return console.ExitFailed, fmt.Errorf("%d of %d requests are refused, more than --max-refused %s", report.Refused, report.Decided(), *c.MaxRefused)
-	case report.doubts.unit:
-		return console.ExitUsage, errors.New("--max-refused: the unit of the log's durations is in doubt; give it with --duration-unit")
+	}
+	if tolerated == nil {
+		return console.ExitOK, nil
+	}
+	return c.verdict(report, tolerated)
+}
+
+// verdict returns the exit status for --max-refused. It gives none that requests in doubt could overturn.
+func (c *Command) verdict(r *Report, tolerated *big.Rat) (status int, err error) {
+	unsure := func(format string, args ...any) (int, error) {
+		return console.ExitUsage, fmt.Errorf("--max-refused: "+format, args...)
+	}
+	exceeds := func(refused, of int64) bool { return of > 0 && big.NewRat(100*refused, of).Cmp(tolerated) > 0 }
+	d := &r.doubts
+	lines, untested := r.Skipped+r.Late+r.Requests, r.Skipped+r.Late+r.Undecided
+	switch {
+	case d.unit:
+		return unsure("%s", unitDoubt)
+	case exceeds(r.Refused-d.names, r.Decided()):
+		return console.ExitFailed, fmt.Errorf("%d of %d requests are refused, more than --max-refused %s",
+			r.Refused, r.Decided(), *c.MaxRefused)
+	case d.fewHops > 0 && exceeds(r.Refused+d.fewHops, r.Decided()+d.fewHops):
+		return unsure("%d of %d requests have too few addresses for client_ip.trusted_hops, so a node would reject them; %s",
+			d.fewHops, r.Requests, hopsRemedy)
+	case r.Counted == 0:
+		return unsure("no request counted in a bucket; see the warnings")
+	case exceeds(r.Refused+d.names, r.Decided()):
+		return unsure("%d of %d requests have a name that may be no account; %s", d.names, r.Requests, namesRemedy)
 	case 2*untested > lines:
-		return console.ExitUsage, fmt.Errorf("--max-refused: %d of %d lines were skipped, late or undecided; see the warnings",
-			untested, lines)
+		return unsure("%d of %d lines were skipped, late or undecided; see the warnings", untested, lines)
 	}
 	return console.ExitOK, nil
 }
@@ -220,6 +240,12 @@ func (c *Command) options(stderr io.Writer) (Options, error) {
 	if c.MaxKeys < 1 {
 		errs = append(errs, fmt.Errorf("--max-keys: %d is less than 1", c.MaxKeys))
 	}
+	if n := c.MissingHops; n != nil && (*n < 0 || *n > 1000) {
+		errs = append(errs, fmt.Errorf("--missing-hops: %d is not between 0 and 1000", *n))
+	}
+	if !slices.Contains([]string{"", "account", "address"}, c.RefusedNames) {
+		errs = append(errs, fmt.Errorf("--refused-names %q: write account or address", c.RefusedNames))
+	}
 	params, paramsErr := fieldsByName("param", c.ParamField)
 	costs, costsErr := fieldsByName("cost", c.CostField)
 	duration, unit, durationErr := durationField(c.DurationField)
@@ -231,7 +257,8 @@ func (c *Command) options(stderr io.Writer) (Options, error) {
 		Format: Format{
 			Time: c.TimeField, Method: c.MethodField, Path: c.PathField, Address: c.AddressField, Account: c.AccountField,
 			Host: c.HostField, Status: c.StatusField, Duration: duration, DurationUnit: cmp.Or(unit, units[c.DurationUnit]),
-			Params: params, Costs: costs, ForwardedFor: c.ForwardedFor, IgnoreAccounts: c.IgnoreAccounts,
+			Params: params, Costs: costs, ForwardedFor: c.ForwardedFor, MissingHops: c.MissingHops,
+			IgnoreAccounts: c.IgnoreAccounts, RefusedNames: c.RefusedNames,
 		},
 		Filter: Filter{Paths: c.Path, ExcludePaths: c.ExcludePath, Hosts: c.Host, ExcludeHosts: c.ExcludeHost},
 	}

@@ -18,7 +18,10 @@ import (
 // keys put all buckets into one partition.
 var keys = policy.NewKeys([16]byte{}, 1)
 
-var errNoCaller = errors.New("the log has no IP address for the client")
+var (
+	errNoCaller = errors.New("the log has no IP address for the client")
+	errFewHops  = errors.New("fewer addresses than client_ip.trusted_hops, for which a node answers 403")
+)
 
 // decider decides entries as a node decides the requests of a proxy. One goroutine may plan while
 // another decides.
@@ -44,6 +47,8 @@ type planned struct {
 	err    error  // why no bucket can be asked
 	ip     string // of the client
 	caller uint64 // its hash, or 0 if there is none
+
+	fewHops bool // the line has addresses, but none where the policy looks for the client
 }
 
 // newDecider works on a copy of the policy in which all keys are optional. So a value that the log lacks
@@ -83,8 +88,12 @@ func (d *decider) plan(p *planned, e *entry) {
 		p.plan.DropChecks()
 	}
 	p.entry = e
+	p.fewHops = r.Caller.IP == "" && e.address != ""
 	if p.ip = r.Caller.IP; !isDotted(p.ip) {
 		p.ip = clientip.Canonical(p.ip)
+	}
+	if p.err == errNoCaller && p.fewHops {
+		p.err = errFewHops
 	}
 	if p.caller = p.plan.Caller; p.caller == 0 {
 		p.caller, _ = d.policy.Caller(keys, &r.Caller)

@@ -1,19 +1,28 @@
 package replay
 
 import (
+	"cmp"
+	"fmt"
 	"time"
 
 	"weir/internal/english"
 )
 
-// Subtracting durations always reorders a log a little. Their unit is in doubt if it moves many lines far back, and hardly any
-// request seems quick. Some are quick even in a log of long polls.
+// A duration without a unit counts as seconds. That is in doubt if some requests then seem slow, and hardly any seems quick.
+// Some are quick even in a log of long polls.
 const (
-	farBack     = int64(10 * time.Second) // before the previous line
-	quick       = 100 * time.Millisecond
+	slow        = 10 * time.Second
+	minSlow     = 3 // lines
+	quick       = 20 * time.Millisecond
 	quickOneOut = 20 // of so many lines
-	minMoved    = 3  // lines
-	movedOneOut = 10 // of so many lines
+)
+
+const (
+	unitDoubt = "durations that name no unit would put a sorted log out of order, so their unit is in doubt; " +
+		"pass --duration-unit s for seconds, as nginx writes them, or ms, as morgan does"
+	hopsRemedy = "if a balancer sends X-Forwarded-For, and Caddy's trusted_proxies lists it, pass --forwarded-for; if further proxies " +
+		"follow the logging one, see --missing-hops; otherwise lower trusted_hops, or leave out direct requests with --exclude-path"
+	namesRemedy = "pass --refused-names account if the server checks the password before it refuses, and otherwise --refused-names address"
 )
 
 // doubts collects what the lines of a log leave open.
@@ -22,10 +31,14 @@ type doubts struct {
 	noUnit      bool  // durations have an unknown one, and are ignored
 	subrequests bool  // may be among the requests
 	withHeader  int64 // requests whose client is from X-Forwarded-For
-	withPeer    int64 // requests whose X-Forwarded-For ends with the logged address
+	names       int64 // requests that count for their address, although their name may be an account
 
-	lines, moved, quick int64
-	arrival, logged     int64 // times of the previous line
+	assumed, slow, quick int64 // lines whose duration has an assumed unit
+
+	// These depend on the policy, so only the doubts of a report have them.
+	fewHops     int64  // requests for which a bucket lacks the client; see planned.fewHops
+	twoReadings int64  // requests; see entry.hasTwoReadings
+	example     string // the place and the header of the first
 }
 
 func (d *doubts) add(r *record) {
@@ -34,42 +47,63 @@ func (d *doubts) add(r *record) {
 	if r.hasHeader {
 		d.withHeader += r.copies
 	}
-	if r.endsWithPeer {
-		d.withPeer += r.copies
+	if r.nameInDoubt {
+		d.names += r.copies
 	}
-	logged := r.at + int64(r.duration)
-	if r.unitAssumed && logged >= d.logged && r.at < d.arrival-farBack {
-		d.moved++
+	if !r.unitAssumed {
+		return
 	}
-	if r.unitAssumed && r.duration < quick {
+	d.assumed++
+	if r.took > slow {
+		d.slow++
+	} else if r.took < quick {
 		d.quick++
 	}
-	d.lines++
-	d.arrival, d.logged = r.at, logged
+}
+
+func (d *doubts) addTwoReadings(e *entry) {
+	if d.twoReadings++; d.example == "" {
+		d.example = fmt.Sprintf("%s:%d has %.200q", e.source.name, e.line, cmp.Or(e.relayed, e.address))
+	}
 }
 
 // include adds the doubts about a whole log.
 func (d *doubts) include(log *doubts) {
-	movesMany := log.moved >= minMoved && log.moved*movedOneOut >= log.lines
-	if movesMany && log.quick*quickOneOut < log.lines {
+	if log.slow >= minSlow && log.quick*quickOneOut < log.assumed {
 		d.unit = true
 	}
 	d.noUnit = d.noUnit || log.noUnit
 	d.subrequests = d.subrequests || log.subrequests
 	d.withHeader += log.withHeader
-	d.withPeer += log.withPeer
+	d.names += log.names
+}
+
+// headerDoubt returns an error if the log may have X-Forwarded-For as a node gets it. In a proxy's log, only the few visitors who
+// send the header themselves have so many entries.
+func (r *Report) headerDoubt() error {
+	d := &r.doubts
+	if d.twoReadings*20 < max(cmp.Or(d.withHeader, r.Requests), 1) {
+		return nil
+	}
+	return fmt.Errorf("the visitor is in doubt, because the log does not show whether X-Forwarded-For is complete (%s); "+
+		"pass --missing-hops 0 if it is logged as a node gets it (by an application, by Envoy, or as $proxy_add_x_forwarded_for), "+
+		"or --missing-hops 1 if your last proxy logs it as it arrives ($http_x_forwarded_for)", d.example)
 }
 
 func (r *run) warnOfDoubts() {
 	d, all := &r.report.doubts, r.report.Requests+r.report.Late
-	r.warnIf(d.unit, "durations put a sorted log out of order, so their unit is in doubt; give it with --duration-unit")
+	if err := r.report.headerDoubt(); err != nil {
+		r.warn("%v", err)
+	}
+	r.warnIf(d.unit, "%s", unitDoubt)
 	r.warnIf(d.unit && r.report.Late > 0, "left out %s too far out of order", english.Plural(r.report.Late, "line"))
 	r.warnIf(d.noUnit, "durations are whole numbers, so their unit is in doubt, and requests count when they end; "+
 		"give Caddy's duration_format with --duration-unit ms or ns")
 	r.warnIf(d.subrequests, "the log has no ClientRequestSource, so subrequests of Cloudflare's Workers count as visits")
-	r.warnIf(d.withPeer*2 > all && r.Policy.ClientIP.TrustedHops > 1,
-		"X-Forwarded-For ends with the logged address, so the visitor may be misread; in nginx, log $http_x_forwarded_for and the peer")
+	r.warnIf(d.names > 0, "counted %s by address, whose name the server had never let in; %s",
+		english.Plural(d.names, "request"), namesRemedy)
+	r.warnIf(d.fewHops > 0, "too few addresses for trusted_hops: %s", hopsRemedy)
 	if without := all - d.withHeader; r.Format.ForwardedFor && without*20 >= all { // a few are health checks
-		r.warn("%s of the requests have no X-Forwarded-For, and count for the peer's address", english.Percent(without, all))
+		r.warn("%s of the requests have no X-Forwarded-For, and so only the peer's address", english.Percent(without, all))
 	}
 }

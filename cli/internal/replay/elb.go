@@ -1,6 +1,9 @@
 package replay
 
-import "strings"
+import (
+	"strings"
+	"time"
+)
 
 // readELB reads the logs of AWS's Application and Classic Load Balancers:
 //
@@ -33,6 +36,12 @@ func readELB(p *parser, r *record, line string) error {
 	}
 	r.stamp, r.address = stamp, withoutPort(words[1])
 	r.setStatus(words[6])
+	r.isArrival = true
+	for _, stage := range words[3:6] {
+		if took, ok := parseDuration(stage, time.Second); ok { // -1 if the request has not got so far
+			r.took += took
+		}
+	}
 	r.setRequest(strings.TrimSpace(request))
 	if end := strings.LastIndex(rest, `Z "`); end >= 0 {
 		if arrival := rest[strings.LastIndexByte(rest[:end], ' ')+1 : end+1]; startsWithTimestamp(arrival) {

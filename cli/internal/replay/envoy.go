@@ -3,6 +3,7 @@ package replay
 import (
 	"regexp"
 	"strings"
+	"time"
 )
 
 // envoyStatus tells Envoy's format from the combined one if an unknown prefix stands before the time.
@@ -19,8 +20,13 @@ func readEnvoy(r *record, text string) error {
 	if !ok {
 		return errCut
 	}
-	r.address = present(before[strings.LastIndexByte(before, '"')+1:])
-	r.hasPeer = true
+	quote := strings.LastIndexByte(before, '"')
+	r.address = present(before[quote+1:])
+	r.form = withPeer
+	r.isArrival = true
+	numbers, _ := cutLastWord(before[:max(quote, 0)])
+	_, took := cutLastWord(numbers)
+	r.setDuration(took, time.Millisecond)
 	r.hasHeader = r.address != ""
 	end := strings.LastIndexByte(after, '"')
 	if i := strings.LastIndex(after, `" "`); i >= 0 {
@@ -32,4 +38,10 @@ func readEnvoy(r *record, text string) error {
 		}
 	}
 	return nil
+}
+
+func cutLastWord(text string) (rest, word string) {
+	text = strings.TrimRight(text, " ")
+	space := strings.LastIndexByte(text, ' ')
+	return text[:space+1], text[space+1:]
 }

@@ -21,8 +21,11 @@ type Format struct {
 	Duration     string        // field with the time from the arrival to Time
 	DurationUnit time.Duration // of durations that name none; 0 for that of the format, or seconds
 
-	ForwardedFor   bool // X-Forwarded-For replaces the peer's address
+	ForwardedFor bool // X-Forwarded-For replaces the peer's address
+	MissingHops  *int // entries that the logged header lacks; nil for those of the format
+
 	IgnoreAccounts bool
+	RefusedNames   string // what counts for a name that the server has not let in: account, address, or "" if nobody knows
 }
 
 // named returns the optional fields that the user has named.
@@ -47,12 +50,13 @@ func (p *parser) bindSchemas() {
 		// With another time or method it is another format, whose duration may have another unit.
 		if p.Time != "" && !slices.Contains(s.time, p.Time) || p.Method != "" && !slices.Contains(s.method, p.Method) {
 			s.duration, s.arrival = nil, false
-			s.peer, s.hasPeer = nil, false
+			s.peer, s.form = nil, eitherForm
+			s.verified = false
 		}
 		if p.Duration != "" {
 			s.unit, s.fraction, s.arrival = time.Second, false, false
 		}
-		if p.DurationUnit != 0 {
+		if p.DurationUnit != 0 && !s.arrival {
 			s.unit, s.fraction = p.DurationUnit, false
 		}
 		if p.Address != "" {
@@ -66,8 +70,8 @@ func (p *parser) bindSchemas() {
 			date: bind("", s.date), time: bind(p.Time, s.time), duration: bind(p.Duration, s.duration), unit: s.unit, arrival: s.arrival,
 			method: bind(p.Method, s.method), path: bind(p.Path, s.path), host: bind(p.Host, s.host),
 			address: bind(p.Address, s.address), forwarded: bind("", s.forwarded), account: bind(p.Account, s.account),
-			status: bind(p.Status, s.status), peer: bind("", s.peer), header: bind("", s.header), hasPeer: s.hasPeer,
-			sender: sender, fraction: s.fraction,
+			status: bind(p.Status, s.status), peer: bind("", s.peer), header: bind("", s.header), form: s.form,
+			sender: sender, fraction: s.fraction, verified: s.verified,
 		})
 	}
 	p.json.field("logger")
@@ -113,7 +117,8 @@ func (p *parser) readFields(r *record) error {
 		return errRepeated
 	}
 	r.mayBeSubrequest = len(s.sender) > 0 && first(s.sender) == ""
-	r.peer, r.hasPeer, r.hasHeader = first(s.peer), s.hasPeer, first(s.header) != ""
+	r.peer, r.form, r.hasHeader = first(s.peer), s.form, first(s.header) != ""
+	r.verified = s.verified
 	r.setStatus(first(s.status))
 	r.stamp, r.method, r.target = first(s.time), first(s.method), first(s.path)
 	r.host, r.address, r.forwarded, r.account = first(s.host), first(s.address), first(s.forwarded), first(s.account)
@@ -142,7 +147,7 @@ func marksSubrequest(f *field) bool {
 }
 
 func (p *parser) readDuration(r *record, s *schema[[]*field]) error {
-	r.mayBeEnd = !s.arrival
+	r.mayBeEnd, r.isArrival = !s.arrival, s.arrival
 	text, unit := first(s.duration), s.unit
 	if unit == 0 {
 		if unit = time.Millisecond; strings.Contains(text, ".") {

@@ -17,12 +17,14 @@ var textFormats = []func(*parser, *record, string) error{readELB, readW3C, readC
 type schema[Fields any] struct {
 	date, time, method, path, host, address, forwarded, account, status Fields
 
-	peer    Fields // of a proxy that appends it to X-Forwarded-For when it asks weir
-	header  Fields // those among address that have X-Forwarded-For
-	hasPeer bool   // the header is logged with the peer
-	sender  Fields // tell a visit from a subrequest
+	peer   Fields // of a proxy that appends it to X-Forwarded-For when it asks weir
+	header Fields // those among address that have X-Forwarded-For
+	sender Fields // tell a visit from a subrequest
 
-	duration Fields        // from the arrival to time
+	form     headerForm
+	verified bool // account has a value only after a right password
+
+	duration Fields        // from the arrival to the end
 	unit     time.Duration // of duration; 0 for seconds with a decimal point, and milliseconds without
 	fraction bool          // duration has one if it is in that unit
 	arrival  bool          // time is that of the arrival
@@ -35,19 +37,20 @@ type names = []string
 var schemas = []schema[names]{
 	{ // Caddy, which has no client_ip before 2.7
 		time: names{"ts"}, duration: names{"duration"}, unit: time.Second, fraction: true, status: names{"status"},
-		peer:   names{"request.remote_ip", "request.remote_addr"},
+		peer: names{"request.remote_ip", "request.remote_addr"}, form: withoutPeer, verified: true,
 		method: names{"request.method"}, path: names{"request.uri"}, host: names{"request.host"}, account: names{"user_id"},
 		address: names{"request.client_ip", "request.remote_ip", "request.remote_addr"}, forwarded: names{"request.headers.X-Forwarded-For"},
 	},
 	{ // Traefik
-		time: names{"StartUTC", "StartLocal"}, arrival: true, status: names{"DownstreamStatus"},
-		peer: names{"ClientAddr"}, header: names{"ClientHost"},
+		time: names{"StartUTC", "StartLocal"}, arrival: true, duration: names{"Duration"}, unit: time.Nanosecond,
+		status: names{"DownstreamStatus"},
+		peer:   names{"ClientAddr"}, header: names{"ClientHost"}, form: withoutPeer,
 		method: names{"RequestMethod"}, path: names{"RequestPath"}, host: names{"RequestHost"}, account: names{"ClientUsername"},
 		address: names{"ClientHost", "ClientAddr"}, forwarded: names{"request_X-Forwarded-For"},
 	},
 	{ // Istio and Envoy Gateway
-		time: names{"start_time"}, arrival: true, status: names{"response_code"},
-		header: names{"x_forwarded_for", "x-forwarded-for"}, hasPeer: true,
+		time: names{"start_time"}, arrival: true, duration: names{"duration"}, unit: time.Millisecond, status: names{"response_code"},
+		header: names{"x_forwarded_for", "x-forwarded-for"}, form: withPeer,
 		method: names{"method"}, path: names{"x-envoy-origin-path", "path"}, host: names{"authority", ":authority"},
 		address: names{"x_forwarded_for", "x-forwarded-for", "downstream_remote_address"},
 	},
@@ -58,7 +61,8 @@ var schemas = []schema[names]{
 		address: names{"ClientIP"},
 	},
 	{ // Google Cloud
-		time: names{"timestamp"}, arrival: true, status: names{"httpRequest.status"},
+		time: names{"timestamp"}, arrival: true, duration: names{"httpRequest.latency"}, unit: time.Second,
+		status: names{"httpRequest.status"},
 		method: names{"httpRequest.requestMethod"}, path: names{"httpRequest.requestUrl"}, address: names{"httpRequest.remoteIp"},
 	},
 	{ // W3C: CloudFront and IIS

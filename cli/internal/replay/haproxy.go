@@ -3,6 +3,7 @@ package replay
 import (
 	"encoding/hex"
 	"strings"
+	"time"
 )
 
 // readHAProxy reads the formats of HAProxy's options httplog and httpslog:
@@ -27,6 +28,9 @@ func readHAProxy(_ *parser, r *record, line string) error {
 	request, _, _ = strings.Cut(request, `"`) // syslog cuts off the end of a long one
 	r.setRequest(request)
 	r.setStatus(words[3])
+	r.form = withoutPeer
+	r.isArrival = true
+	r.setDuration(words[2][strings.LastIndexByte(words[2], '/')+1:], time.Millisecond)
 	r.target = unescapeHAProxy(r.target)
 
 	captures, _, _ = strings.Cut(captures, "}")

@@ -16,33 +16,39 @@ type entry struct {
 	address        string // may be a list, as in X-Forwarded-For
 	relayed        string // X-Forwarded-For as it arrived, which replaces address if the policy trusts several hops
 	account        string
-	duration       time.Duration // from the arrival to the logged time
+	duration       time.Duration // from the arrival to the end; 0 if the log does not show it
 	status         int           // 0 if the log has none
 	params         map[string]string
 	costs          map[string]int64 // the unnamed cost is under ""
 
-	source   *source
-	line     int64
-	serial   int64 // orders the entries of one instant
-	size     int32 // roughly the bytes that it keeps alive
-	mayBeEnd bool  // at may be the end of the request, not its arrival
-	proxied  bool  // an unused X-Forwarded-For names another client
-	hasPeer  bool  // a list in address ends with the peer of the server that has logged it
-	needsHop bool  // address is from a header to which Caddy or Traefik append their peer for forward auth
+	source      *source
+	line        int64
+	serial      int64 // orders the entries of one instant
+	size        int32 // roughly the bytes that it keeps alive
+	missingHops int16 // entries that proxies append to the logged X-Forwarded-For before a node gets it
+	hopsAssumed bool  // neither the format nor the user has given that number
+	mayBeEnd    bool  // at may be the end of the request, not its arrival
+	proxied     bool  // an unused X-Forwarded-For names another client
+	isPeer      bool  // address is the peer, and no entry is known to stand before it
+	needsHop    bool  // address is from a header to which Caddy or Traefik append their peer for forward auth
 }
 
 // record is what a format finds in a line. The parser turns it into an entry.
 type record struct {
 	entry
 	stamp     string
+	took      time.Duration // as logged
+	isArrival bool          // stamp is the arrival, so took is not subtracted
 	host      string
 	forwarded string // X-Forwarded-For, if address is only the peer
+	form      headerForm
 	peer      string // only for Caddy and Traefik
 	hasHeader bool   // address is X-Forwarded-For, or the format does not show whether it is
+	verified  bool   // the format has an account only after a right password
 	copies    int64  // requests that the line stands for
 
-	endsWithPeer    bool // forwarded is a list whose last entry is the logged address
-	unitAssumed     bool // neither the line nor the user has given the unit of duration
+	nameInDoubt     bool // the line has a name that may be an account, but does not count as one
+	unitAssumed     bool // neither the line nor the user has given the unit of took
 	unitUnknown     bool // the line has a duration that nobody can subtract
 	mayBeSubrequest bool // the line is from Cloudflare, and does not say who has sent the request
 }
@@ -105,15 +111,15 @@ func (p *parser) parse(line []byte) (*entry, error) {
 	if rest, ok := strings.CutPrefix(r.target, "/v1/forward-auth"); ok && (rest == "" || rest[0] == '?') {
 		return nil, errRepeated // Traefik logs its own call to weir
 	}
+	if r.account != "" && !p.believesAccount(r) { // also learns from lines that the filter leaves out
+		r.account = ""
+	}
 	if p.filter != nil {
 		if err := p.filter.check(r); err != nil {
 			return nil, err
 		}
 	}
-	r.chooseAddress(p.ForwardedFor)
-	if r.account != "" && !p.believesAccount(r) {
-		r.account = ""
-	}
+	r.chooseAddress(&p.Format)
 	const overhead = 176
 	r.size += int32(overhead + len(line))
 	return new(r.entry), nil

@@ -16,7 +16,7 @@ import (
 // statusVisitorLeft is what nginx logs if the visitor closes the connection before the response.
 const statusVisitorLeft = 499
 
-// refund gives units back at the end of a request. If the log has only arrivals, that is at once.
+// refund gives units back at the end of a request. If the log has no duration, that is at once.
 type refund struct {
 	at    int64
 	check leaky.Check
@@ -58,11 +58,15 @@ func (d *decider) refundUntil(now int64) {
 }
 
 // countStatus counts an allowed request in a bucket with refund_on.
-func (c *bucketCounts) countStatus(status int) {
-	if status == 0 {
+func (c *bucketCounts) countStatus(e *entry) {
+	switch {
+	case e.status == 0:
 		c.noStatus++
-	} else if isRefunded(c.bucket, status) {
+	case isRefunded(c.bucket, e.status):
 		c.refunded++
+		if e.duration == 0 {
+			c.refundedAtOnce++
+		}
 	}
 }
 
@@ -74,6 +78,8 @@ func (r *run) warnOfRefunds(c *bucketCounts, name string) {
 		name, english.Plural(c.noStatus, "request"))
 	r.warnIf(c.refunded > 0, "%s: refunded %s by status, which forward auth would not; the suggested limits ignore refunds",
 		name, english.Plural(c.refunded, "request"))
+	r.warnIf(c.refundedAtOnce > 0, "%s: refunded %s at once, for lack of a duration or of finer times; a node counts each until it ends",
+		name, english.Plural(c.refundedAtOnce, "request"))
 }
 
 type refundHeap []refund

@@ -90,6 +90,7 @@ type bucketCounts struct {
 	noKey, noCost, noCondition int64 // requests for which the log lacks it
 	free                       int64 // requests whose route costs 0
 	refunded, noStatus         int64 // allowed requests, if the bucket has refund_on
+	refundedAtOnce             int64 // those without a duration
 	hasRealCost                bool  // a request has asked for units, and their number was not assumed
 
 	plans map[string]*ladder // by planReport.Plan; only with overrides
@@ -158,6 +159,9 @@ func (r *run) countRequest(e *planned) {
 	report.Requests++
 	report.Timeline.column(e.at).Requests++
 	r.proxies.add(e, r.Policy.ClientIP.TrustedHops)
+	if e.hasTwoReadings(r.Policy.ClientIP.TrustedHops) || r.Compare != nil && e.hasTwoReadings(r.Compare.ClientIP.TrustedHops) {
+		report.doubts.addTwoReadings(e.entry)
+	}
 	if r.Progress != nil && report.Requests%progressEvery == 0 {
 		r.Progress(report.Requests, report.To)
 	}
@@ -165,6 +169,9 @@ func (r *run) countRequest(e *planned) {
 
 func (r *run) countUndecided(e *planned) {
 	r.report.Undecided++
+	if e.err == errFewHops {
+		r.report.doubts.fewHops++
+	}
 	cause := []byte(e.err.Error())
 	r.undecided.add(cause)
 	if name := printable(string(cause[:min(len(cause), maxName)])); r.firstUndecided[name] == "" && len(r.firstUndecided) < maxNames {
@@ -195,7 +202,7 @@ func (r *run) countChecks(e *planned, refused bool) {
 			r.count(&counts.refused, e)
 		}
 		if b.RefundOn != nil && !refused {
-			counts.countStatus(e.status)
+			counts.countStatus(e.entry)
 		}
 		_, logged := e.costs[b.Cost]
 		switch {
@@ -220,12 +227,17 @@ func (r *run) countRoute(e *planned) {
 	if !ok || len(plan.Checks) == 0 && r.isExempt(e) {
 		return
 	}
+	lacksKey := false
 	for _, b := range route.Buckets {
 		if b.Condition != "" {
 			r.bucket(b.Bucket).noCondition++
 		} else if !slices.Contains(plan.Buckets, b.Bucket) && !e.skips(b.Bucket) {
 			r.bucket(b.Bucket).noKey++
+			lacksKey = true
 		}
+	}
+	if lacksKey && e.fewHops {
+		r.report.doubts.fewHops++
 	}
 }
 

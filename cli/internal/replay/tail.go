@@ -9,7 +9,9 @@ import (
 // setTail reads the fields after the user agent in the combined format. unit is that of --duration-unit, or 0.
 func (r *record) setTail(tail string, unit time.Duration) {
 	if isTraefiks(tail) { // it logs the arrival, and X-Forwarded-For in place of the peer
-		r.mayBeEnd = false
+		r.mayBeEnd, r.isArrival = false, true
+		r.setDuration(tail[strings.LastIndexByte(tail, ' ')+1:], 0)
+		r.form = withoutPeer
 		r.hasHeader = true
 		r.needsHop = strings.Contains(r.address, ",")
 		return

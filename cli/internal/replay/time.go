@@ -13,11 +13,15 @@ const maxDuration = 30 * 24 * time.Hour
 // arrival returns the Unix nanoseconds at which a request arrived, as far as its line tells.
 func (p *parser) arrival(r *record) (int64, error) {
 	at, err := p.instant(r.stamp)
-	if err != nil || r.duration == 0 {
+	if err != nil || r.took == 0 {
 		return at, err
 	}
+	r.duration = r.took
 	if at%int64(time.Second) == 0 && inWholeSeconds(r.stamp) { // the result is no finer than that
 		r.duration = r.duration.Round(time.Second)
+	}
+	if r.isArrival {
+		return at, nil
 	}
 	return max(at-int64(r.duration), 0), nil
 }
@@ -31,7 +35,7 @@ func inWholeSeconds(stamp string) bool {
 func (r *record) setDuration(text string, unit time.Duration) bool {
 	d, ok := parseDuration(text, unit)
 	if ok {
-		r.duration = d
+		r.took = d
 		r.mayBeEnd = false
 	}
 	return ok
