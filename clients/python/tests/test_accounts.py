@@ -153,6 +153,27 @@ def test_lockout_of_concurrent_passwords(weir: Client, password: str, expected: 
         assert Counter(answers) == expected
 
 
+def test_concurrent_right_password_gets_the_same_refusal_as_a_wrong_one(weir: Client) -> None:
+    all_are_checked, wrong_ones_are_answered = threading.Barrier(10, timeout=PATIENCE), threading.Event()
+
+    def is_right(_: str, password: str) -> bool:
+        all_are_checked.wait()
+        return password == "right" and wrong_ones_are_answered.wait(PATIENCE)
+
+    def answer(password: str) -> object:
+        response = app.test_client().get("/", auth=("ann", password))
+        return response.status_code, tuple(response.headers), response.data
+
+    app, auth = flask.Flask(__name__), HTTPBasicAuth()
+    run_example("passwords", auth=auth, weir=weir, request=flask.request, abort=flask.abort, is_right=is_right)
+    app.get("/")(auth.login_required(lambda: ""))
+    with ThreadPoolExecutor(10) as pool:
+        right = pool.submit(answer, "right")
+        wrong = Counter(pool.map(answer, ["wrong"] * 9))
+        wrong_ones_are_answered.set()
+        assert wrong[right.result()] == 4
+
+
 def test_stranger_spends_nothing_of_an_organisation(weir: Client) -> None:
     members = {"a": SimpleNamespace(org="acme")}
     user: Any = LocalProxy(lambda: members.get(getattr(flask.request.authorization, "username", "")))
