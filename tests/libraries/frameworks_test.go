@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gin-contrib/gzip"
 	"github.com/gin-gonic/gin"
 	"github.com/go-chi/chi/v5"
 	"github.com/go-chi/chi/v5/middleware"
@@ -83,7 +84,7 @@ func (w ginWriter) WriteHeaderNow() {
 	w.ResponseWriter.WriteHeaderNow()
 }
 func (w ginWriter) Write(p []byte) (int, error) {
-	w.WriteHeaderNow()
+	w.limited.WriteHeader(w.Status()) // not WriteHeaderNow, because a compressing writer still changes headers
 	return w.ResponseWriter.Write(p)
 }
 func (w ginWriter) WriteString(s string) (int, error) { return w.Write([]byte(s)) }
@@ -91,9 +92,10 @@ func (w ginWriter) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	return http.NewResponseController(w.limited).Hijack()
 }
 
-func limitedGin(limits *weir.Client, options weir.Options) *gin.Engine {
+func limitedGin(limits *weir.Client, options weir.Options, first ...gin.HandlerFunc) *gin.Engine {
 	gin.SetMode(gin.TestMode)
 	router := gin.New()
+	router.Use(first...)
 	router.Use(func(c *gin.Context) {
 		next := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			c.Request = r
@@ -275,6 +277,14 @@ func TestFiberPassesErrorsOutwards(t *testing.T) {
 	app := limitedFiber(frameworksClient(t), weir.Options{}, func(c fiber.Ctx) error { return c.SendString(fmt.Sprint("saw ", c.Next())) })
 	app.Get("/two", func(fiber.Ctx) error { return fiber.ErrGone })
 	same(t, "response", getForwarded(listenFiber(t, app)+"/two", ""), "200 1 saw Gone")
+}
+
+func TestGinKeepsResponsesWholeBehindCompression(t *testing.T) {
+	for _, status := range []int{http.StatusOK, http.StatusForbidden} {
+		router := limitedGin(frameworksClient(t), weir.Options{}, gzip.Gzip(gzip.DefaultCompression))
+		router.GET("/two", func(c *gin.Context) { c.Data(status, "text/plain", []byte("the whole body")) })
+		same(t, "response", getForwarded(serveHandler(t, router)+"/two", ""), fmt.Sprint(status, " 1 the whole body"))
+	}
 }
 
 func TestGinHoldsTheSlotsOfWebSockets(t *testing.T) {
