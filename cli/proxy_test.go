@@ -141,6 +141,8 @@ func TestProxyRefusesMistakesAtItsStart(t *testing.T) {
 		"BASE OWN --header account=X-User":                       "visitors could write anything there",
 		"BASE OWN --header key":                                  "write FIELD=HEADER",
 		"BASE OWN --basic whole":                                 "also give --header key=Authorization",
+		"BASE OWN --header key=A --basic .{20,}":                 `also matches a password such as "Correct&Horse#Battery!Staple"`,
+		"BASE OWN --header key=A --basic [0-9]+":                 `also matches a password such as "123456"`,
 		"BASE OWN --header key=A --basic .+":                     `also matches a password such as "password"`,
 		"BASE OWN --header key=A --basic hole":                   "matches only one text",
 		"BASE OWN --header key=A --basic a+)|(b+":                "--basic: error parsing regexp",

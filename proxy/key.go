@@ -39,7 +39,7 @@ func ParseBasic(text string) (Basic, error) {
 	if err != nil { // a \Q without its \E
 		return Basic{}, fmt.Errorf("%w; %s", err, remedy)
 	}
-	for _, password := range []string{"password", "Passw0rd", "Correct-Horse-7", "correcthorsebattery"} {
+	for _, password := range []string{"password", "Passw0rd", "Correct-Horse-7", "correcthorsebattery", "123456", "Correct&Horse#Battery!Staple"} {
 		if pattern.MatchString(password) {
 			return Basic{}, fmt.Errorf("this also matches a password such as %q; %s", password, remedy)
 		}
@@ -50,15 +50,13 @@ func ParseBasic(text string) (Basic, error) {
 // keyIn returns the key of a request, or "". It is not clear if the application could read another one.
 func (p *Proxy) keyIn(sent http.Header) (key string, isClear bool) {
 	header := sent.Get(p.config.Headers["key"])
-	words := strings.Fields(header)
-	isBasic := len(words) == 2 && strings.EqualFold(words[0], "Basic")
 	switch {
 	case apikey.IsAmbiguous(header):
 		return "", false
-	case !isBasic, p.config.Basic.isWhole:
+	case !apikey.IsBasic(header), p.config.Basic.isWhole:
 		return apikey.InHeader(header), true
 	case p.config.Basic.pattern != nil:
-		return p.keyInBasic(words[1])
+		return p.keyInBasic(strings.Fields(header)[1])
 	}
 	p.saysBasicOnce.Do(func() {
 		p.config.Log.Warn("requests with Basic credentials count by their address, because those may have a password",

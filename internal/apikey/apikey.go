@@ -21,6 +21,12 @@ func InHeader(header string) string {
 	return strings.Trim(strings.TrimPrefix(key, "token="), `"`) // as Rails does
 }
 
+// IsBasic reports whether a header has credentials of the scheme Basic.
+func IsBasic(header string) bool {
+	words := strings.Fields(header)
+	return len(words) == 2 && strings.EqualFold(words[0], "Basic")
+}
+
 // IsAmbiguous reports whether applications could read different keys in a header. To some, "Bearer KEY junk" is KEY.
 // Others split at white space outside ASCII, and Rails at , and ;.
 func IsAmbiguous(header string) bool {
@@ -52,6 +58,9 @@ func HashPasted(text string) (string, error) {
 	switch {
 	case key == "":
 		return "", errors.New("the key is empty")
+	case IsBasic(text):
+		return "", errors.New("credentials of the scheme Basic may have a password; " +
+			"give the key in them, or for --basic whole leave out the word Basic")
 	case IsAmbiguous(text), strings.ContainsAny(text, "\r\n"):
 		return "", errors.New(`give one key, alone or after its scheme, in ASCII and without "," or ";"`)
 	}
