@@ -141,3 +141,29 @@ func TestDenialThatRefundsKeepsOnlyTheHandlersHeaders(t *testing.T) {
 		})
 	}
 }
+
+// headersSent records weir's header X-Left at each status.
+type headersSent struct {
+	http.ResponseWriter
+	lines []string
+}
+
+func (w *headersSent) WriteHeader(status int) {
+	w.lines = append(w.lines, fmt.Sprint(status, w.Header()["X-Left"]))
+}
+
+func TestInterimResponseHasNoneOfWeirsHeaders(t *testing.T) {
+	answer := strings.Replace(refundableJSON, `"headers":{}`, `"headers":{"X-Left":"0"}`, 1)
+	for status, want := range map[int]string{200: "103 [], 200 [0]", 401: "103 [], 401 []"} {
+		simulate(t, func(t *testing.T, w *world) {
+			w.serve("a", answerEach(func(string) string { return answer }))
+			handler := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+				w.WriteHeader(http.StatusEarlyHints)
+				w.WriteHeader(status)
+			})
+			sent := &headersSent{ResponseWriter: httptest.NewRecorder()}
+			w.client(Config{}, "a").Limit(handler, Options{}).ServeHTTP(sent, httptest.NewRequest("GET", "/", nil))
+			same(t, "statuses", strings.Join(sent.lines, ", "), want)
+		})
+	}
+}

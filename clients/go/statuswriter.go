@@ -53,13 +53,16 @@ func (w *statusWriter) setHeaders() {
 	maps.Copy(w.Header(), w.limits)
 }
 
-// hideHeaders removes them again. It keeps any that the handler or an inner limit has set, even to the same value.
-func (w *statusWriter) hideHeaders() {
+// hideHeaders removes them again, and returns them. It keeps any that the handler or an inner limit has set, even to the same value.
+func (w *statusWriter) hideHeaders() http.Header {
+	hidden := make(http.Header)
 	for name, own := range w.limits {
 		if sent := w.Header()[name]; len(sent) > 0 && &sent[0] == &own[0] {
+			hidden[name] = sent
 			delete(w.Header(), name)
 		}
 	}
+	return hidden
 }
 
 // end settles what the handler has left open.
@@ -160,7 +163,7 @@ func statusOfGin(w http.ResponseWriter) (status int, ok bool) {
 func (w *statusWriter) settle(status int) {
 	if w.status == 0 {
 		w.status = status
-		if w.permit.decision.refundsDenial(status) {
+		if w.permit.refundsDenial(status) {
 			w.hideHeaders()
 		}
 	}
@@ -197,8 +200,12 @@ func (w *statusWriter) note(err error) error {
 func (w *statusWriter) WriteHeader(status int) {
 	if status >= http.StatusOK || status == http.StatusSwitchingProtocols {
 		w.settle(status)
+		w.ResponseWriter.WriteHeader(status)
+		return
 	}
+	hidden := w.hideHeaders() // the final status may be a denial
 	w.ResponseWriter.WriteHeader(status)
+	maps.Copy(w.Header(), hidden)
 }
 
 // Write implements [http.ResponseWriter].

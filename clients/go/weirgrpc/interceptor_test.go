@@ -168,3 +168,14 @@ func TestDenialThatRefundsHasNoneOfWeirsHeaders(t *testing.T) {
 		same(t, code.String(), fmt.Sprint(sent.Get("x-left")), want)
 	}
 }
+
+func TestDenialThatTheHandlerMayRefundHasNoneOfWeirsHeaders(t *testing.T) {
+	const answer = `{"allowed":true,"headers":{"X-Left":"4"},"buckets":[],"refundable":[{"bucket":"month","statuses":["handler"]}]}`
+	for code, want := range map[codes.Code]string{codes.PermissionDenied: "[]", codes.Internal: "[4]"} {
+		sent := new(trailers)
+		ctx := grpc.NewContextWithServerTransportStream(t.Context(), sent)
+		n := &node{answer: answer}
+		n.call(ctx, Options{}, "/a.B/C", func(context.Context, any) (any, error) { return nil, status.Error(code, "") })
+		same(t, code.String(), fmt.Sprint(sent.Get("x-left")), want)
+	}
+}

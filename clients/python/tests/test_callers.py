@@ -120,7 +120,11 @@ class Tenant(enum.Enum):
     ACME = "acme"
     SEVEN = 7
     LONG = "x" * 300
+
+
+class Nobody(enum.Enum):
     NONE = None
+    EMPTY = ""
 
 
 @pytest.mark.parametrize("member", [Org.ACME, *Tenant])
@@ -129,6 +133,11 @@ def test_enum_counts_as_its_value(member: enum.Enum) -> None:
         return encode(describe("GET", b"/", None, None, caller={"account": value}, params={"org": value}))
 
     assert request(member) == request(member.value)
+
+
+@pytest.mark.parametrize("member", Nobody)
+def test_empty_enum_still_replaces_the_value_in_the_path(member: Nobody) -> None:
+    assert describe("GET", b"/", None, None, params={"org": member})["params"] == {"org": f"Nobody.{member.name}"}
 
 
 def test_text_of_an_enum_stays_as_it_is() -> None:
