@@ -139,7 +139,7 @@ func (s *RefundingSite) checkHeaders() {
 	for target, isShown := range map[string]bool{
 		SearchAs("shown", "200"): true, SearchAs("shown", "503"): true, "/orgs/shown/signin?user=shown&status=401": true,
 		SearchAs("shown", "401"): false, SearchAs("shown", "404"): false, "/orgs/shown/nothing?user=shown": false,
-		"/orgs/shown/signin?user=stranger&status=403&refund=signins": false,
+		"/orgs/shown/signin?user=stranger&status=401&refund=signins": false,
 	} {
 		conn := s.open(target, 0)
 		response, _ := io.ReadAll(conn)
