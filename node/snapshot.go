@@ -36,14 +36,15 @@ const (
 // snapshots saves the buckets to a file, and their changes to another one beside it. The node loads both
 // when it starts again. The zero value does nothing.
 type snapshots struct {
-	path    string            // empty: the node saves nothing
-	write   func() error      // saves the buckets, or only what the change log lacks
-	last    func() error      // saves the buckets
-	changes func() error      // adds to the change log; may be nil
-	close   func() error      // closes the change log; may be nil
-	saved   func() time.Time  // of the state in the files; zero if there is none
-	fault   func(text string) // reports a fault, or mends it if the text is empty
-	log     *slog.Logger
+	path      string            // empty: the node saves nothing
+	write     func() error      // saves the buckets, or only what the change log lacks
+	last      func() error      // saves the buckets
+	estimates func() error      // saves those of a full node, as write does too
+	changes   func() error      // adds to the change log; may be nil
+	close     func() error      // closes the change log; may be nil
+	saved     func() time.Time  // of the state in the files; zero if there is none
+	fault     func(text string) // reports a fault, or mends it if the text is empty
+	log       *slog.Logger
 
 	lock                *flock.Flock // on path.lock, because each save replaces the file itself
 	timer, changesTimer periodic
@@ -96,8 +97,9 @@ func (n *Node) openSnapshots() (*snapshots, error) {
 		if err == nil {
 			s.log.Debug("snapshot saved", "file", s.path, "buckets", buckets)
 		}
-		return cmp.Or(err, n.saveEstimates())
+		return err
 	}
+	s.estimates = n.saveEstimates
 	s.changes = func() error {
 		s.checkDamage()
 		if n.hasSavedRecords() != notedRecords.Load() {
@@ -247,7 +249,7 @@ func (s *snapshots) saveChanges(ctx context.Context) {
 	waited := s.lastWrite + saveChangesEvery // by a change that has just missed the last write
 	overdue := time.After(max(maxUnwritten-waited, time.Second))
 	began := time.Now()
-	result := s.beginChanges()
+	result := s.beginBeside(s.changes)
 	var late error
 	for {
 		select {
@@ -264,10 +266,10 @@ func (s *snapshots) saveChanges(ctx context.Context) {
 	}
 }
 
-// beginChanges starts a write of the changes.
-func (s *snapshots) beginChanges() <-chan error {
+// beginBeside starts a write of a file beside the snapshot. It does not wait for a save that is under way.
+func (s *snapshots) beginBeside(write func() error) <-chan error {
 	result := make(chan error, 1)
-	s.writing.Go(func() { result <- s.changes() })
+	s.writing.Go(func() { result <- write() })
 	return result
 }
 

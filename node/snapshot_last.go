@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 )
@@ -10,6 +11,7 @@ type lastSave struct {
 	snapshots *snapshots
 	pending   <-chan error // nil once the save has ended
 	changes   <-chan error // of a write of changes that began with it; may be nil
+	estimates <-chan error // likewise
 	err       error
 }
 
@@ -22,7 +24,8 @@ func (s *snapshots) saveLast(ctx context.Context) *lastSave {
 		return l
 	}
 	if !s.unusable.Load() {
-		l.changes = s.beginChanges()
+		l.changes = s.beginBeside(s.changes)
+		l.estimates = s.beginBeside(s.estimates)
 	}
 	l.pending = s.begin(s.last)
 	l.wait(ctx)
@@ -42,9 +45,34 @@ func (l *lastSave) wait(ctx context.Context) {
 	}
 }
 
-// finish waits for the save until the context ends, and returns why the snapshot is missing, or nil. A snapshot that is
-// only late is no error if the change log is complete.
+// finish waits for the save until the context ends, and returns why a file is missing, or nil.
 func (l *lastSave) finish(ctx context.Context) error {
+	return cmp.Or(l.finishSnapshot(ctx), l.finishEstimates(ctx))
+}
+
+func (l *lastSave) finishEstimates(ctx context.Context) error {
+	if l.estimates == nil {
+		return nil
+	}
+	var err error
+	select {
+	case err = <-l.estimates:
+	case <-ctx.Done():
+		if len(l.estimates) > 0 { // both were ready
+			err = <-l.estimates
+			break
+		}
+		l.snapshots.overdue = true
+		err = ctx.Err()
+	}
+	if err != nil {
+		return fmt.Errorf("the estimates were not written, so keys that had no room get their limits once more: %w", err)
+	}
+	return nil
+}
+
+// finishSnapshot takes a snapshot that is only late for no error, if the change log is complete.
+func (l *lastSave) finishSnapshot(ctx context.Context) error {
 	l.wait(ctx)
 	if l.err == nil {
 		return nil

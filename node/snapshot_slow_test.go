@@ -84,3 +84,21 @@ func TestLateSnapshotIsAnErrorOnlyIfChangesAreUnwritten(t *testing.T) {
 		})
 	}
 }
+
+func TestEstimatesDoNotWaitForALateSnapshot(t *testing.T) {
+	for estimates, want := range map[time.Duration]string{
+		12 * time.Second: "<nil>",
+		time.Minute:      "the estimates were not written, so keys that had no room get their limits once more: context deadline exceeded",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := stubSnapshots("/var/lib/weir/snapshot", new([]string))
+			s.last = takes(time.Minute)
+			s.changes = takes(12 * time.Second)
+			s.estimates = takes(estimates)
+			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+			defer cancel()
+			same(t, "error", fmt.Sprint(s.saveLast(ctx).finish(ctx)), want)
+			s.writing.Wait()
+		})
+	}
+}

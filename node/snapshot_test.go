@@ -158,9 +158,10 @@ func stubSnapshots(path string, reported *[]string, disks ...func() error) *snap
 			last.Store(&now)
 			return nil
 		},
-		saved: func() time.Time { return *last.Load() },
-		fault: func(text string) { *reported = append(*reported, text) },
-		log:   slog.New(slog.DiscardHandler),
+		estimates: func() error { return nil },
+		saved:     func() time.Time { return *last.Load() },
+		fault:     func(text string) { *reported = append(*reported, text) },
+		log:       slog.New(slog.DiscardHandler),
 	}
 }
 
