@@ -52,9 +52,10 @@ func (p *Purge) Run(stdout io.Writer) error {
 type purged struct{ adminapi.Purged }
 
 func (p *purged) describe() string {
-	text := fmt.Sprintf("Counts dropped: %d\n", *p.Counters) + lineIfAny("Unused names removed", p.Names)
+	text := fmt.Sprintf("Counts dropped: %d, and any estimates of a day or more\n", *p.Counters) + lineIfAny("Unused names removed", p.Names)
 	if p.DryRun {
-		text = fmt.Sprintf("Counts that would be dropped: %d\n", *p.Counters) + lineIfAny("Unused names that would be removed", p.Names)
+		text = fmt.Sprintf("Counts that would be dropped: %d\n", *p.Counters) + lineIfAny("Unused names that would be removed", p.Names) +
+			"Any estimates of a day or more would end too, so their keys would get their limits once more\n"
 	}
 	if p.NamesKept != "" {
 		text += "All names stay: " + printable(p.NamesKept) + "\n"

@@ -227,7 +227,8 @@ func (c *comparison) finish() *Effect {
 		e.Customer = &Customer{Refused: c.refused, Unknown: c.unknown || stopped, Unseen: c.searched && !c.seen && !stopped}
 	}
 	if c.unread > 0 {
-		e.Incomplete = append(e.Incomplete, english.Plural(int64(c.unread), "count")+" could not be read, because a node did not answer; see weir status")
+		const cause = " could not be read, because a node did not answer or is full; see weir status"
+		e.Incomplete = append(e.Incomplete, english.Plural(int64(c.unread), "count")+cause)
 	}
 	if stopped {
 		e.Incomplete = append(e.Incomplete, "the node ran out of time before it had read all counts")
