@@ -9,8 +9,10 @@ import (
 )
 
 func policyWith(t testing.TB, routes ...string) *policy.Policy {
-	const head = "version: 1\nbuckets: {b: {limit: 1, window: 1m}}\n"
-	p, _, err := file.Parse("policy", []byte(head+"routes: {'"+strings.Join(routes, "': [b], '")+"': [b]}"))
+	const head = "version: 1\nbuckets: {b: {limit: 1, window: 1m}, all: {limit: 9, window: 1m}}\n"
+	text := strings.NewReplacer("'*': [b]", "'*': [all]", "'ANY /*': [b]", "'ANY /*': [all]").
+		Replace(head + "routes: {'" + strings.Join(routes, "': [b], '") + "': [b]}")
+	p, _, err := file.Parse("policy", []byte(text))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -64,6 +64,7 @@ func TestARouteWithoutBucketsIsNoLimitForAServer(t *testing.T) {
 	for routes, want := range map[string]string{
 		"POST /login: [b], ANY /shop/*: []":                        "[{/shop POST /shop/login 0}]",
 		"POST /login: [b], POST /shop/login: [b], ANY /shop/*: []": "[]",
+		"ANY /shop/*: [b], ANY /*: [b]":                            "[]",
 	} {
 		p, _, err := file.Parse("policy", []byte("version: 1\nbuckets: {b: {limit: 1, window: 1m}}\nroutes: {"+routes+", '*': []}"))
 		if err != nil {
@@ -71,6 +72,15 @@ func TestARouteWithoutBucketsIsNoLimitForAServer(t *testing.T) {
 		}
 		same(t, routes, fmt.Sprint(d.Compare(p, Options{}).neglected), want)
 	}
+}
+
+func TestAServerMayGetTheSameLimitFromTheFallback(t *testing.T) {
+	d, _ := parse([]byte(v3 + "servers: [{url: /}, {url: /shop}]\npaths: {/login: {post: }}"))
+	p, _, err := file.Parse("policy", []byte("version: 1\nbuckets: {b: {limit: 1, window: 1m}}\nroutes: {ANY /shop/*: [b], '*': [b]}"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	same(t, "it fits", fmt.Sprint(d.Compare(p, Options{}).Fits()), "true")
 }
 
 func TestCompareFindsAPatternBehindReferences(t *testing.T) {
