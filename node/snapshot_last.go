@@ -25,8 +25,8 @@ func (s *snapshots) saveLast(ctx context.Context) *lastSave {
 	}
 	if !s.unusable.Load() {
 		l.changes = s.beginBeside(s.changes)
-		l.estimates = s.beginBeside(s.estimates)
 	}
+	l.estimates = s.beginBeside(s.estimates)
 	l.pending = s.begin(s.last)
 	l.wait(ctx)
 	return l
