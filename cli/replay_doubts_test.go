@@ -110,6 +110,7 @@ func TestReplayAsksWhetherTheHeaderIsComplete(t *testing.T) {
 	const app, cdn = balancedLogin + ` "192.0.2.1, 10.0.1.NUM"`, balancedLogin + ` "192.0.2.1, 203.0.113.NUM"`
 	const added, arrived = `10.0.1.NUM - - ` + loggedLogin + ` "192.0.2.1, 10.0.1.NUM"`, balancedLogin + ` "192.0.2.NUM"`
 	const own, ownTime = `{"@timestamp":"ISO","method":"POST","path":"/login","x_forwarded_for":"192.0.2.1`, "--time-field=@timestamp"
+	free := strings.Replace(arrived, "POST /login", "GET /free", 1)
 	forger := strings.Replace(balancedLogin, "CLF", "[01/Jan/2026:12:00:02 +0000]", 1) + ` "203.0.113.1, 192.0.2.1"` + "\n"
 	checkReplays(t, []replayCase{
 		{name: "an application", line: app, hops: 2, flags: flag, want: "2:", says: `log:1 has "192.0.2.1, 10.0.1.1"`},
@@ -124,6 +125,8 @@ func TestReplayAsksWhetherTheHeaderIsComplete(t *testing.T) {
 		{name: "nginx's own fields", line: own + `"}`, hops: 2, flags: ownTime, want: oneVisitor, says: "!" + asks},
 		{name: "nginx", line: arrived, hops: 2, flags: flag, want: manyVisitors, says: "!" + asks},
 		{name: "one forger", line: loginLog(arrived) + forger, hops: 2, flags: flag, want: "0: 31 requests, 0 refused, 30 callers"},
+		{name: "among free requests", line: strings.Repeat(free+"\n", 30) + app, hops: 2, flags: flag, want: "2:", says: asks},
+		{name: "no entry is trusted", line: arrived, hops: 2, flags: flag + " --missing-hops=2", want: "2:", says: "leave out " + flag},
 		{name: "no number of hops", line: arrived, flags: "--missing-hops=-1", want: "2:", says: "-1 is not between 0 and 1000"},
 	})
 }
@@ -155,6 +158,10 @@ func TestReplayApprovesNoVisitorsWhoGet403(t *testing.T) {
 		{
 			name: "nginx", line: balancedLogin + ` "192.0.2.NUM"` + "\n" + balancedLogin, hops: 2, flags: flag,
 			want: "2:", says: "30 of 60 requests",
+		},
+		{
+			name: "a named field", line: `{"t":UNIX,"m":"POST","p":"/login","a":"192.0.2.NUM"}`, hops: 2,
+			flags: "--time-field=t --method-field=m --path-field=p --address-field=a --missing-hops=0", want: "2:", says: forbidden,
 		},
 		{name: "nginx has found the visitor", line: "192.0.2.NUM - - " + loggedLogin, hops: 2, want: manyVisitors},
 	})
@@ -196,6 +203,7 @@ func TestReplayRespectsTheUnitOfDurations(t *testing.T) {
 		{name: "a suffix", line: directLogin + " rt=SLOWms", want: oneVisitor, says: "!duration"},
 		{name: "nginx", line: directLogin + " 0.SLOW", want: oneVisitor, says: "!" + doubt},
 		{name: "long polls", line: directLogin + " 0.012\n" + directLogin + " 30.001", want: "1: 60 requests", says: "!" + doubt},
+		{name: "no request under 20 ms", line: directLogin + " 0.080\n" + directLogin + " 12.001", want: "1: 60 requests", says: "!" + doubt},
 		{name: "only long polls", line: directLogin + " rt=SLOW.001", flags: "--reorder=1h", want: noneRefused, says: "!" + doubt},
 		{name: "Caddy's long polls", line: caddy("SLOW.5"), flags: "--reorder=1h", want: noneRefused, says: "!" + doubt},
 		{name: "no unit", line: directLogin + " SLOW.507", want: "2:", says: "sorted log out of order, so their " + doubt},
@@ -262,6 +270,7 @@ func TestReplayTakesOnlyAUserForAnAccount(t *testing.T) {
 		{name: "names that a limiter refuses", line: limited, want: "2: 30 requests, 20 refused", says: "pass --refused-names account if"},
 		{name: "they are tried", line: limited, flags: "--refused-names=address", want: oneVisitor, says: "!--refused-names"},
 		{name: "they are users", line: limited, flags: "--refused-names=account", want: manyVisitors, says: "!--refused-names"},
+		{name: "a 401 is no user", line: strings.Replace(limited, " 429", " 401", 1), flags: "--refused-names=account", want: oneVisitor},
 		{name: "neither", line: limited, flags: "--refused-names=no", want: "2:", says: "write account or address"},
 		{name: "one forbidden name", line: forbidden, want: "2: 30 requests, 0 refused", says: "30 of 30 requests have a name"},
 		{

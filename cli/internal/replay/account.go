@@ -14,13 +14,13 @@ func (p *parser) believesAccount(r *record) bool {
 	switch {
 	case p.IgnoreAccounts:
 		return false
-	case p.RefusedNames == "account", r.verified:
+	case r.verified:
 		return true
 	case p.Account != "" && p.RefusedNames == "": // the user has chosen the field
 		return true
 	case r.status == http.StatusUnauthorized:
 		return false
-	case p.admitted[r.account], len(p.admitted) >= maxAdmitted:
+	case p.RefusedNames == "account", p.admitted[r.account], len(p.admitted) >= maxAdmitted:
 		return true
 	case r.status == http.StatusForbidden, r.status == http.StatusTooManyRequests, r.status == http.StatusServiceUnavailable:
 		r.nameInDoubt = p.RefusedNames == ""

@@ -39,7 +39,8 @@ func (r *record) chooseAddress(f *Format) {
 		r.isPeer = true
 		r.hasHeader = r.hasHeader && r.forwarded != "" // Traefik's ClientHost is only the peer
 	}
-	if r.form == withPeer && r.hasHeader {
+	isNamedHeader := f.Address != "" && f.MissingHops != nil
+	if r.form == withPeer && r.hasHeader || isNamedHeader {
 		r.relayed = r.address
 	}
 }

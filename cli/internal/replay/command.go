@@ -89,7 +89,7 @@ These fields give the address and the account:
 	Cloudflare's Logpush       ClientIP
 	Google Cloud               httpRequest.remoteIp
 
-Servers other than Caddy log any name that a visitor tries. So a 401 has no account, nor has a 403, 429 or 503 under a name that was never let in, unless you pass --refused-names account or --account-field. A log must have a request in its first million lines and 64 MiB.
+Servers other than Caddy log any name that a visitor tries. So without --account-field, a 401 has no account. Nor has a 403, 429 or 503 under a name that was never let in, unless you pass --refused-names account. A log must have a request in its first million lines and 64 MiB.
 
 Convert a log that is neither JSON nor has #Fields to lines like this one:
 
@@ -262,6 +262,7 @@ func (c *Command) options(stderr io.Writer) (Options, error) {
 		},
 		Filter: Filter{Paths: c.Path, ExcludePaths: c.ExcludePath, Hosts: c.Host, ExcludeHosts: c.ExcludeHost},
 	}
+	errs = append(errs, c.checkMissingHops(opts.Policy), c.checkMissingHops(opts.Compare))
 	if c.Overrides == "-" && (len(c.Log) == 0 || slices.Contains(c.Log, "-")) {
 		errs = append(errs, errors.New("--overrides and the log cannot both be standard input"))
 	} else if c.Overrides != "" && opts.Policy != nil {
@@ -274,6 +275,17 @@ func (c *Command) options(stderr io.Writer) (Options, error) {
 		}
 	}
 	return opts, errors.Join(append(errs, paramsErr, costsErr, durationErr)...)
+}
+
+// checkMissingHops refuses to read the header if a node would trust none of its entries. p may be nil.
+func (c *Command) checkMissingHops(p *policy.Policy) error {
+	if p == nil || c.MissingHops == nil || !c.ForwardedFor {
+		return nil
+	}
+	if hops := p.ClientIP.TrustedHops; hops > 1 && *c.MissingHops >= hops {
+		return fmt.Errorf("--missing-hops: with trusted_hops %d, a node trusts no entry of the logged header; leave out --forwarded-for", hops)
+	}
+	return nil
 }
 
 // durationField reads the value of --duration-field. The unit is 0 if it names none.

@@ -13,7 +13,7 @@ import (
 const (
 	slow        = 10 * time.Second
 	minSlow     = 3 // lines
-	quick       = 20 * time.Millisecond
+	quick       = 100 * time.Millisecond
 	quickOneOut = 20 // of so many lines
 )
 
@@ -22,7 +22,7 @@ const (
 		"pass --duration-unit s for seconds, as nginx writes them, or ms, as morgan does"
 	hopsRemedy = "if a balancer sends X-Forwarded-For, and Caddy's trusted_proxies lists it, pass --forwarded-for; if further proxies " +
 		"follow the logging one, see --missing-hops; otherwise lower trusted_hops, or leave out direct requests with --exclude-path"
-	namesRemedy = "pass --refused-names account if the server checks the password before it refuses, and otherwise --refused-names address"
+	namesRemedy = "pass --refused-names account if those names have had the right password, and otherwise --refused-names address"
 )
 
 // doubts collects what the lines of a log leave open.
@@ -82,7 +82,8 @@ func (d *doubts) include(log *doubts) {
 // send the header themselves have so many entries.
 func (r *Report) headerDoubt() error {
 	d := &r.doubts
-	if d.twoReadings*20 < max(cmp.Or(d.withHeader, r.Requests), 1) {
+	compared := min(cmp.Or(d.withHeader, r.Requests), r.Counted) // requests without a limit must not dilute the others
+	if d.twoReadings*20 < max(compared, 1) {
 		return nil
 	}
 	return fmt.Errorf("the visitor is in doubt, because the log does not show whether X-Forwarded-For is complete (%s); "+
