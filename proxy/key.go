@@ -22,6 +22,9 @@ type Basic struct {
 	pattern *regexp.Regexp
 }
 
+// samplePasswords show whether a pattern is too wide.
+var samplePasswords = []string{"password", "Passw0rd", "Correct-Horse-7", "correcthorsebattery", "123456", "Correct&Horse#Battery!Staple"}
+
 // ParseBasic reads "", "whole", or a regular expression for keys.
 func ParseBasic(text string) (Basic, error) {
 	if text == "" || text == "whole" {
@@ -39,7 +42,7 @@ func ParseBasic(text string) (Basic, error) {
 	if err != nil { // a \Q without its \E
 		return Basic{}, fmt.Errorf("%w; %s", err, remedy)
 	}
-	for _, password := range []string{"password", "Passw0rd", "Correct-Horse-7", "correcthorsebattery", "123456", "Correct&Horse#Battery!Staple"} {
+	for _, password := range samplePasswords {
 		if pattern.MatchString(password) {
 			return Basic{}, fmt.Errorf("this also matches a password such as %q; %s", password, remedy)
 		}

@@ -8,7 +8,8 @@ import (
 
 func TestPurgeSaysWhyAllNamesStay(t *testing.T) {
 	answer := purged{adminapi.Purged{Counters: new(3), NamesKept: "a restore is running"}}
-	if got, want := answer.describe(), "Counts dropped: 3, and any estimates of a day or more\nAll names stay: a restore is running\n"; got != want {
+	const want = "Counts dropped: 3, and any estimates of a day or more\nAll names stay: a restore is running\n"
+	if got := answer.describe(); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
