@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"strings"
 	"sync"
 )
 
@@ -15,6 +16,23 @@ func addressOf(r *http.Request) string {
 	}
 	if _, err := netip.ParseAddr(r.RemoteAddr); err == nil {
 		return r.RemoteAddr // middleware for proxies leaves no port
+	}
+	return ""
+}
+
+// ForwardedAddress returns the address that the outermost trusted proxy has appended to the values of X-Forwarded-For, or "".
+// It reads from the right, because the visitor may have written the rest. The middleware calls it for [Options.TrustedHops].
+func ForwardedAddress(values []string, trustedHops int) string {
+	if trustedHops <= 0 {
+		return ""
+	}
+	list, entry := strings.Join(values, ","), ""
+	for range trustedHops {
+		comma := strings.LastIndexByte(list, ',')
+		list, entry = list[:max(comma, 0)], list[comma+1:]
+	}
+	if ip := parseAddress(strings.TrimSpace(entry)); ip.IsValid() {
+		return ip.String()
 	}
 	return ""
 }

@@ -4,8 +4,6 @@ import (
 	"net/http"
 	"net/netip"
 	"strings"
-
-	"weir/clients/go/internal/address"
 )
 
 var (
@@ -38,17 +36,17 @@ func (c *Client) warnOfProxy(caller *Caller, h http.Header) {
 }
 
 // isProxy reports whether an address is private, and has forwarded the request for somebody else.
-func isProxy(peer string, h http.Header) bool {
+func isProxy(address string, h http.Header) bool {
 	if size := forwardedBytes(h); size == 0 || size > maxForwardedBytes {
 		return false
 	}
-	ip := address.Parse(peer)
+	ip := parseAddress(address)
 	if !isNearby(ip) {
 		return false
 	}
 	senders := sendersIn(h)
 	for _, text := range senders {
-		if sender := address.Parse(text); sender == ip || probeAddresses.Contains(sender) || publicOfProbe.Contains(sender) {
+		if sender := parseAddress(text); sender == ip || probeAddresses.Contains(sender) || publicOfProbe.Contains(sender) {
 			return false
 		}
 	}
@@ -82,4 +80,16 @@ func sendersIn(h http.Header) []string {
 		}
 	}
 	return senders
+}
+
+// parseAddress ignores quotes, brackets, a port, a zone and ::ffff:. It returns the zero Addr for any other text.
+func parseAddress(text string) netip.Addr {
+	text = strings.Trim(text, `"`)
+	if inner, ok := strings.CutPrefix(text, "["); ok {
+		text, _, _ = strings.Cut(inner, "]")
+	} else if strings.Count(text, ":") == 1 {
+		text, _, _ = strings.Cut(text, ":")
+	}
+	ip, _ := netip.ParseAddr(text)
+	return ip.WithZone("").Unmap()
 }

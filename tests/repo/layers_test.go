@@ -64,18 +64,13 @@ func TestImportsPointDown(t *testing.T) {
 }
 
 func TestGoClientImportsOnlyTheStandardLibrary(t *testing.T) {
-	parts := []string{"weir/clients/go", "weir/clients/go/internal/address"}
-	for _, part := range parts {
-		p, err := build.ImportDir("../../"+strings.TrimPrefix(part, "weir/"), 0)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, imported := range p.Imports {
-			root, _, _ := strings.Cut(imported, "/")
-			isStandard := root != "weir" && !strings.Contains(root, ".")
-			if !isStandard && !slices.Contains(parts, imported) {
-				t.Errorf("%s imports %s", part, imported)
-			}
+	p, err := build.ImportDir("../../clients/go", 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, imported := range p.Imports {
+		if root, _, _ := strings.Cut(imported, "/"); root == "weir" || strings.Contains(root, ".") {
+			t.Errorf("clients/go imports %s", imported)
 		}
 	}
 }

@@ -39,7 +39,9 @@ func (c *call) addMetadata(replies bool) {
 // refundsDenial reports whether the status is a 4xx that a bucket or the handler may refund. The caller may then be a stranger,
 // who must not see the customer's limit and use.
 func refundsDenial(d *weir.Decision, status int) bool {
-	matches := func(listed string) bool { return listed == "4xx" || listed == "handler" || listed == strconv.Itoa(status) }
+	matches := func(listed string) bool {
+		return listed == "4xx" || listed == "handler" || listed == strconv.Itoa(status)
+	}
 	lists := func(b weir.Refundable) bool { return slices.ContainsFunc(b.Statuses, matches) }
 	return status/100 == 4 && slices.ContainsFunc(d.Refundable, lists)
 }

@@ -25,7 +25,6 @@ import (
 	"google.golang.org/grpc/peer"
 
 	weir "weir/clients/go"
-	"weir/clients/go/internal/address"
 )
 
 // Options configure an interceptor. The zero value counts all calls by the address of their peer.
@@ -143,7 +142,7 @@ func (o *Options) clientAddress(ctx context.Context) string {
 	if o.TrustedHops == 0 {
 		return addressOf(ctx)
 	}
-	return cmp.Or(address.Forwarded(metadata.ValueFromIncomingContext(ctx, "x-forwarded-for"), o.TrustedHops), addressOf(ctx))
+	return cmp.Or(weir.ForwardedAddress(metadata.ValueFromIncomingContext(ctx, "x-forwarded-for"), o.TrustedHops), addressOf(ctx))
 }
 
 // addressOf returns the IP address of a call's peer. It is empty for a Unix socket, whose name the peer can choose.
