@@ -65,21 +65,22 @@ func StartWith(t *testing.T, config limiter.Config, rules string, names ...strin
 	network, view := fabric.New(), ring.NewView(members)
 	var nodes []*cluster.Cluster
 	for _, name := range names {
-		c := cluster.New(cluster.Config{
+		nodes = append(nodes, cluster.New(cluster.Config{
 			RPC:     rpc.Config{Self: rpc.Node{Name: name, Boot: 1}, Clock: Noon.UnixNano, Dial: network.Dialer(name)},
 			Members: fixedMembers{view}, Room: shard.NewRoom(1000),
-		})
-		c.Open(network.Listen(name + ":1"))
-		t.Cleanup(func() { c.Close() })
-		nodes = append(nodes, c)
-	}
-	for _, c := range nodes {
-		check(t, c.AwaitOwn(t.Context()))
+		}))
 	}
 	config.Policy = Parse(t, rules)
 	config.Keys = Keys
 	config.Cluster = nodes[0]
-	l, err := limiter.New(config)
+	l, err := limiter.New(config) // before the cluster opens, because it answers queries
 	check(t, err)
+	for i, c := range nodes {
+		c.Open(network.Listen(names[i] + ":1"))
+		t.Cleanup(func() { c.Close() })
+	}
+	for _, c := range nodes {
+		check(t, c.AwaitOwn(t.Context()))
+	}
 	return l, nodes[0], network
 }
