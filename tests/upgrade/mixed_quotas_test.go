@@ -28,6 +28,7 @@ func upgradeAndGoBack(t *testing.T, old, current version, primary int) {
 		l.giveBack()
 		l.resetPenalties(step.node, 1+step.node%3)
 		if step.isKilled {
+			l.expectUsage(step.node) // which also sends the newest names to the other nodes
 			l.killSettled(step.node)
 			l.expectSettled()
 			l.spend()
