@@ -26,7 +26,9 @@ func (s *snapshots) saveLast(ctx context.Context) *lastSave {
 	if !s.unusable.Load() {
 		l.changes = s.beginBeside(s.changes)
 	}
-	l.estimates = s.beginBeside(s.estimates)
+	if !s.keepsFile() { // or the node has not loaded the estimates either
+		l.estimates = s.beginBeside(s.estimates)
+	}
 	l.pending = s.begin(s.last)
 	l.wait(ctx)
 	return l

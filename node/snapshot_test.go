@@ -215,3 +215,16 @@ func TestNodeSavesAgainWhenTheUnusableFileIsGone(t *testing.T) {
 		same(t, "the node", fmt.Sprint(len(reported), " saves"), step.want)
 	}
 }
+
+func TestStopKeepsTheEstimatesBesideAnUnusableFile(t *testing.T) {
+	for path, want := range map[string]string{fileWith(t, "damaged"): "0", filepath.Join(t.TempDir(), "moved aside"): "1"} {
+		s := stubSnapshots(path, new([]string))
+		s.unusable.Store(true)
+		s.last = func() error { return nil }
+		saves := 0
+		s.estimates = func() error { saves++; return nil }
+		_ = s.saveLast(t.Context()).finish(t.Context()) // the unusable file is an error
+		s.writing.Wait()
+		same(t, "saves of estimates beside "+path, fmt.Sprint(saves), want)
+	}
+}
