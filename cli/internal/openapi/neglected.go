@@ -1,6 +1,7 @@
 package openapi
 
 import (
+	"cmp"
 	"slices"
 
 	"weir/policy"
@@ -35,31 +36,47 @@ func neglectedBases(p *policy.Policy, o *operation) []string {
 		return nil
 	}
 	routes := make(map[string][]*policy.Route, len(o.bases))
-	var wanted []policy.RouteBucket // of the first server with a limit of its own
+	var wanted []*policy.Route // one of each server with a limit of its own
 	for _, base := range o.bases {
 		plain := []target{{o, segmentsOf(base + o.path)}}
 		for _, t := range append(plain, withVersion(plain)...) {
 			routes[base] = append(routes[base], t.certainRoutes(p, o.method)...)
 		}
-		if at := slices.IndexFunc(routes[base], isSpecificLimit); at >= 0 && wanted == nil {
-			wanted = routes[base][at].Buckets
+		if at := slices.IndexFunc(routes[base], isSpecificLimit); at >= 0 && !slices.Contains(wanted, routes[base][at]) {
+			wanted = append(wanted, routes[base][at])
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(o.bases), func(base string) bool { return isLimited(p, routes[base], wanted) })
 }
 
-// isLimited reports whether the routes have a limit of their own, or a catch-all has the wanted buckets.
-func isLimited(p *policy.Policy, routes []*policy.Route, wanted []policy.RouteBucket) bool {
-	if slices.ContainsFunc(routes, isSpecificLimit) {
+// isLimited reports whether the routes spend in a limit of their own, or else all that the wanted ones spend.
+func isLimited(p *policy.Policy, routes, wanted []*policy.Route) bool {
+	if slices.ContainsFunc(routes, func(r *policy.Route) bool { return isSpecificLimit(r) && spends(r) }) {
 		return true
 	}
-	var general []policy.RouteBucket
+	general := cmp.Or(p.Fallback, new(policy.Route))
 	if len(routes) > 0 {
-		general = routes[0].Buckets
-	} else if p.Fallback != nil {
-		general = p.Fallback.Buckets
+		general = routes[0]
 	}
-	return !slices.ContainsFunc(wanted, func(b policy.RouteBucket) bool { return !slices.Contains(general, b) })
+	return !slices.ContainsFunc(wanted, func(r *policy.Route) bool { return spendsLess(general, r) })
 }
 
 func isSpecificLimit(r *policy.Route) bool { return r.Path != "/*" && len(r.Buckets) > 0 }
+
+func spends(r *policy.Route) bool {
+	return slices.ContainsFunc(r.Buckets, func(b policy.RouteBucket) bool { return costOf(r, b) > 0 })
+}
+
+// spendsLess reports whether a route lacks a bucket of the other one, or has a lower cost there.
+func spendsLess(r, other *policy.Route) bool {
+	return slices.ContainsFunc(other.Buckets, func(b policy.RouteBucket) bool {
+		return !slices.Contains(r.Buckets, b) || costOf(r, b) < costOf(other, b)
+	})
+}
+
+func costOf(r *policy.Route, b policy.RouteBucket) int64 {
+	if cost, isNamed := r.Costs[b.Bucket.Name]; isNamed {
+		return cost
+	}
+	return 1
+}

@@ -106,3 +106,22 @@ func TestCompareFindsAPatternBehindReferences(t *testing.T) {
 		same(t, schema, with(schema), want)
 	}
 }
+
+func TestACatchAllMustHaveEveryLimitOfTheOtherServers(t *testing.T) {
+	const head = "version: 1\nbuckets: {b: {limit: 9, window: 1m}, login: {limit: 5, window: 1m}}\n"
+	for routes, want := range map[string]string{
+		"POST /login: [b, login], ANY /shop/*: [b], '*': [b]":           "[{/eu POST /eu/login 0}]",
+		"POST /login: [b, login], ANY /shop/*: [b], '*': [b, login]":    "[]",
+		"POST /login: [login], ANY /shop/*: [login], '*': [{login: 0}]": "[{/eu POST /eu/login 0}]",
+		"POST /login: [login], ANY /shop/*: [{login: 0}], '*': [login]": "[{/shop POST /shop/login 0}]",
+	} {
+		p, _, err := file.Parse("policy", []byte(head+"routes: {"+routes+"}"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, servers := range []string{"[{url: /}, {url: /shop}, {url: /eu}]", "[{url: /eu}, {url: /shop}, {url: /}]"} {
+			d, _ := parse([]byte(v3 + "servers: " + servers + "\npaths: {/login: {post: }}"))
+			same(t, routes+" on "+servers, fmt.Sprint(d.Compare(p, Options{}).neglected), want)
+		}
+	}
+}
