@@ -126,7 +126,12 @@ func TestReplayAsksWhetherTheHeaderIsComplete(t *testing.T) {
 		{name: "nginx", line: arrived, hops: 2, flags: flag, want: manyVisitors, says: "!" + asks},
 		{name: "one forger", line: loginLog(arrived) + forger, hops: 2, flags: flag, want: "0: 31 requests, 0 refused, 30 callers"},
 		{name: "among free requests", line: strings.Repeat(free+"\n", 30) + app, hops: 2, flags: flag, want: "2:", says: asks},
-		{name: "no entry is trusted", line: arrived, hops: 2, flags: flag + " --missing-hops=2", want: "2:", says: "leave out " + flag},
+		{name: "no entry is trusted", line: arrived, hops: 2, flags: flag + " --missing-hops=2", want: "2:", says: "trusts no entry"},
+		{name: "nor with one hop", line: arrived, hops: 1, flags: flag + " --missing-hops=1", want: "2:", says: "trusts no entry"},
+		{
+			name: "nor in a named field", line: own + `"}`, hops: 2, flags: ownTime + " --address-field=x_forwarded_for --missing-hops=2",
+			want: "2:", says: "trusts no entry",
+		},
 		{name: "no number of hops", line: arrived, flags: "--missing-hops=-1", want: "2:", says: "-1 is not between 0 and 1000"},
 	})
 }
@@ -196,6 +201,7 @@ func TestReplayReadsTheHeaderOrFails(t *testing.T) {
 func TestReplayRespectsTheUnitOfDurations(t *testing.T) {
 	const doubt = "unit is in doubt"
 	assets := strings.Repeat(strings.Replace(directLogin, "POST /login", "GET /a.css", 1)+" 0.231\n", 12)
+	health := strings.Replace(directLogin, "POST /login", "GET /up", 1) + " 0.045\n"
 	caddy := func(duration string) string { return caddyLogin("10.0.0.9", "", duration) }
 	checkReplays(t, []replayCase{
 		{name: "morgan", line: directLogin + " SLOW.507 ms", want: oneVisitor, says: "!duration"},
@@ -203,7 +209,8 @@ func TestReplayRespectsTheUnitOfDurations(t *testing.T) {
 		{name: "a suffix", line: directLogin + " rt=SLOWms", want: oneVisitor, says: "!duration"},
 		{name: "nginx", line: directLogin + " 0.SLOW", want: oneVisitor, says: "!" + doubt},
 		{name: "long polls", line: directLogin + " 0.012\n" + directLogin + " 30.001", want: "1: 60 requests", says: "!" + doubt},
-		{name: "no request under 20 ms", line: directLogin + " 0.080\n" + directLogin + " 12.001", want: "1: 60 requests", says: "!" + doubt},
+		{name: "morgan's health checks", line: health + directLogin + " SLOW.507", flags: "--reorder=1h", want: "2:", says: doubt},
+		{name: "in seconds", line: health + directLogin + " 12.001", flags: "--duration-unit=s", want: "1: 60 requests", says: "!" + doubt},
 		{name: "only long polls", line: directLogin + " rt=SLOW.001", flags: "--reorder=1h", want: noneRefused, says: "!" + doubt},
 		{name: "Caddy's long polls", line: caddy("SLOW.5"), flags: "--reorder=1h", want: noneRefused, says: "!" + doubt},
 		{name: "no unit", line: directLogin + " SLOW.507", want: "2:", says: "sorted log out of order, so their " + doubt},

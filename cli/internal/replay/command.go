@@ -279,11 +279,13 @@ func (c *Command) options(stderr io.Writer) (Options, error) {
 
 // checkMissingHops refuses to read the header if a node would trust none of its entries. p may be nil.
 func (c *Command) checkMissingHops(p *policy.Policy) error {
-	if p == nil || c.MissingHops == nil || !c.ForwardedFor {
+	readsHeader := c.ForwardedFor || c.AddressField != ""
+	if p == nil || c.MissingHops == nil || !readsHeader {
 		return nil
 	}
-	if hops := p.ClientIP.TrustedHops; hops > 1 && *c.MissingHops >= hops {
-		return fmt.Errorf("--missing-hops: with trusted_hops %d, a node trusts no entry of the logged header; leave out --forwarded-for", hops)
+	if hops := max(p.ClientIP.TrustedHops, 1); *c.MissingHops >= hops {
+		return fmt.Errorf("--missing-hops: with trusted_hops %d, a node trusts no entry of the logged header; "+
+			"replay the peer's address instead, without --missing-hops and --forwarded-for", hops)
 	}
 	return nil
 }

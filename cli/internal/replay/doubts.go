@@ -12,9 +12,9 @@ import (
 // Some are quick even in a log of long polls.
 const (
 	slow        = 10 * time.Second
-	minSlow     = 3 // lines
-	quick       = 100 * time.Millisecond
-	quickOneOut = 20 // of so many lines
+	minSlow     = 3                     // lines
+	quick       = 20 * time.Millisecond // morgan's quickest lines have just over 0.02, in milliseconds
+	quickOneOut = 20                    // of so many lines
 )
 
 const (
