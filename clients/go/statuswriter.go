@@ -163,7 +163,7 @@ func statusOfGin(w http.ResponseWriter) (status int, ok bool) {
 func (w *statusWriter) settle(status int) {
 	if w.status == 0 {
 		w.status = status
-		if w.permit.refundsDenial(status) {
+		if w.permit.HidesHeaders(status) {
 			w.hideHeaders()
 		}
 	}

@@ -30,7 +30,9 @@ buckets:
   org: {limit: 2, window: 1h, key: [params.org]}
   running: {limit: 1, hold: 1h}
   sockets: {limit: 2, hold: 1h}
+  members: {limit: 2, window: 1h, refund_on: [403]}
 routes:
+  GET /members: [members]
   GET /socket: [sockets]
   GET /two: [two]
   GET /shop/whole: [two]
@@ -86,6 +88,10 @@ func (w ginWriter) WriteHeaderNow() {
 func (w ginWriter) Write(p []byte) (int, error) {
 	w.limited.WriteHeader(w.Status()) // not WriteHeaderNow, because a compressing writer still changes headers
 	return w.ResponseWriter.Write(p)
+}
+func (w ginWriter) Flush() {
+	w.limited.WriteHeader(w.Status())
+	w.ResponseWriter.Flush()
 }
 func (w ginWriter) WriteString(s string) (int, error) { return w.Write([]byte(s)) }
 func (w ginWriter) Hijack() (net.Conn, *bufio.ReadWriter, error) {
@@ -284,6 +290,17 @@ func TestGinKeepsResponsesWholeBehindCompression(t *testing.T) {
 		router := limitedGin(frameworksClient(t), weir.Options{}, gzip.Gzip(gzip.DefaultCompression))
 		router.GET("/two", func(c *gin.Context) { c.Data(status, "text/plain", []byte("the whole body")) })
 		same(t, "response", getForwarded(serveHandler(t, router)+"/two", ""), fmt.Sprint(status, " 1 the whole body"))
+	}
+}
+
+func TestGinFlushesNoLimitWithARefundedDenial(t *testing.T) {
+	for status, want := range map[int]string{http.StatusOK: "200 1 ", http.StatusForbidden: "403  "} {
+		router := limitedGin(frameworksClient(t), weir.Options{})
+		router.GET("/members", func(c *gin.Context) {
+			c.Status(status)
+			c.Writer.Flush()
+		})
+		same(t, "response", getForwarded(serveHandler(t, router)+"/members", ""), want)
 	}
 }
 

@@ -3,7 +3,7 @@ package weirgrpc
 import (
 	"context"
 	"slices"
-	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -17,6 +17,7 @@ import (
 type call struct {
 	ctx       context.Context   // with the permit
 	headers   map[string]string // of the policy
+	mayHide   bool              // the headers, so they wait for a reply or the status
 	added     sync.Once
 	hasWorked atomic.Bool // the stream has sent a message, or received one of many
 }
@@ -36,14 +37,9 @@ func (c *call) addMetadata(replies bool) {
 	})
 }
 
-// refundsDenial reports whether the status is a 4xx that a bucket or the handler may refund. The caller may then be a stranger,
-// who must not see the customer's limit and use.
-func refundsDenial(d *weir.Decision, status int) bool {
-	matches := func(listed string) bool {
-		return listed == "4xx" || listed == "handler" || listed == strconv.Itoa(status)
-	}
-	lists := func(b weir.Refundable) bool { return slices.ContainsFunc(b.Statuses, matches) }
-	return status/100 == 4 && slices.ContainsFunc(d.Refundable, lists)
+// mayRefundDenial reports whether a bucket's refund_on has a 4xx, or leaves that to the handler.
+func mayRefundDenial(b weir.Refundable) bool {
+	return slices.ContainsFunc(b.Statuses, func(listed string) bool { return listed == "handler" || strings.HasPrefix(listed, "4") })
 }
 
 // outcome returns the status for refund_on. It is 0 if a refund could give the caller work for nothing.
@@ -65,7 +61,9 @@ type watchedStream struct {
 func (s *watchedStream) Context() context.Context { return s.call.ctx }
 
 func (s *watchedStream) SendHeader(md metadata.MD) error {
-	s.call.addMetadata(true)
+	if !s.call.mayHide {
+		s.call.addMetadata(true)
+	}
 	return s.ServerStream.SendHeader(md)
 }
 

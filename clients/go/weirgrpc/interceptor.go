@@ -101,9 +101,10 @@ func (o *Options) limit(ctx context.Context, client *weir.Client, method string,
 func (o *Options) serveWith(ctx context.Context, permit *weir.Permit, serve func(*call) error) (err error) {
 	d := permit.Decision()
 	c := &call{ctx: context.WithValue(ctx, permitKey, permit), headers: d.Headers}
+	c.mayHide = slices.ContainsFunc(d.Refundable, mayRefundDenial)
 	err = errPanic // unless serve returns
 	defer func() {
-		if !refundsDenial(&d, statusOf(err)) {
+		if !permit.HidesHeaders(statusOf(err)) {
 			c.addMetadata(err == nil)
 		}
 		permit.Finish(c.outcome(err))

@@ -169,13 +169,84 @@ func TestDenialThatRefundsHasNoneOfWeirsHeaders(t *testing.T) {
 	}
 }
 
-func TestDenialThatTheHandlerMayRefundHasNoneOfWeirsHeaders(t *testing.T) {
-	const answer = `{"allowed":true,"headers":{"X-Left":"4"},"buckets":[],"refundable":[{"bucket":"month","statuses":["handler"]}]}`
-	for code, want := range map[codes.Code]string{codes.PermissionDenied: "[]", codes.Internal: "[4]"} {
+func TestDenialThatTheHandlerRefundsHasNoneOfWeirsHeaders(t *testing.T) {
+	const answer = `{"allowed":true,"headers":{"X-Left":"4"},"buckets":[],"refundable":[{"bucket":"month","statuses":[%q]}]}`
+	for _, c := range []struct {
+		listed  string
+		refunds bool
+		code    codes.Code
+		want    string
+	}{
+		{"handler", true, codes.PermissionDenied, "[]"},
+		{"5xx", true, codes.PermissionDenied, "[]"},
+		{"handler", false, codes.PermissionDenied, "[4]"},
+		{"handler", true, codes.Internal, "[4]"},
+	} {
 		sent := new(trailers)
 		ctx := grpc.NewContextWithServerTransportStream(t.Context(), sent)
-		n := &node{answer: answer}
-		n.call(ctx, Options{}, "/a.B/C", func(context.Context, any) (any, error) { return nil, status.Error(code, "") })
-		same(t, code.String(), fmt.Sprint(sent.Get("x-left")), want)
+		n := &node{answer: fmt.Sprintf(answer, c.listed)}
+		n.call(ctx, Options{}, "/a.B/C", func(ctx context.Context, _ any) (any, error) {
+			if c.refunds {
+				weir.PermitFrom(ctx).Refund("month")
+			}
+			return nil, status.Error(c.code, "")
+		})
+		same(t, fmt.Sprint(c), fmt.Sprint(sent.Get("x-left")), c.want)
+	}
+}
+
+// transport keeps the metadata of a stream. As a real one, it takes no header after it has sent that.
+type transport struct {
+	trailers
+	header  metadata.MD
+	hasSent bool
+}
+
+func (s *transport) SetHeader(md metadata.MD) error {
+	if s.hasSent {
+		return io.ErrClosedPipe
+	}
+	s.header = md
+	return nil
+}
+
+type transportedStream struct {
+	stream
+	*transport
+}
+
+func (s transportedStream) Context() context.Context {
+	return grpc.NewContextWithServerTransportStream(context.Background(), s.transport)
+}
+
+func (s transportedStream) SetTrailer(metadata.MD) {}
+
+func (s transportedStream) SendHeader(metadata.MD) error {
+	s.hasSent = true
+	return nil
+}
+
+func TestEarlyHeaderOfAStreamShowsAStrangerNothing(t *testing.T) {
+	const answer = `{"allowed":true,"headers":{"X-Left":"4"},"buckets":[],"refundable":[{"bucket":"month","statuses":[%q]}]}`
+	for _, c := range []struct {
+		listed string
+		code   codes.Code
+		want   string // the header and the trailers
+	}{
+		{"403", codes.PermissionDenied, "[] []"},
+		{"4xx", codes.OK, "[] [4]"},
+		{"handler", codes.OK, "[] [4]"},
+		{"5xx", codes.OK, "[4] []"},
+	} {
+		sent := new(transport)
+		n := &node{answer: fmt.Sprintf(answer, c.listed)}
+		info := &grpc.StreamServerInfo{FullMethod: "/a.B/C"}
+		intercept := StreamServerInterceptor(n.client(), Options{})
+		err := intercept(nil, transportedStream{transport: sent}, info, func(_ any, s grpc.ServerStream) error {
+			same(t, "SendHeader", s.SendHeader(nil), nil)
+			return status.Error(c.code, "")
+		})
+		same(t, "code", status.Code(err), c.code)
+		same(t, c.listed, fmt.Sprint(sent.header.Get("x-left"), sent.Get("x-left")), c.want)
 	}
 }
