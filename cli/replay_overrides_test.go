@@ -1,12 +1,11 @@
 package cli
 
 import (
+	"encoding/json/v2"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/go-json-experiment/json"
 )
 
 // The log has three requests of acme on each of three days. The limit is two a month.

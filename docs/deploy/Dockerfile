@@ -14,7 +14,7 @@
 #   docker run -d --name weir -p 127.0.0.1:8080:8080 -v "$PWD/config:/etc/weir:ro" -v weir:/var/lib/weir "weir:$VERSION" \
 #     --http :8080 --advertise localhost --insecure --policy /etc/weir/limits.yaml --snapshot /var/lib/weir/snapshot
 #   docker exec weir weir status
-FROM golang:1.26 AS build
+FROM golang:1.27 AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download

@@ -1,6 +1,6 @@
 package activity
 
-import "github.com/go-json-experiment/json"
+import "encoding/json/v2"
 
 // A node that has just started lacks its own earlier steps, and those of nodes that are gone. The others send it their
 // copies, the latest first. Until it has ten minutes, its lists say where they begin.

@@ -6,10 +6,9 @@ package query
 
 import (
 	"context"
+	"encoding/json/v2"
 	"slices"
 	"strconv"
-
-	"github.com/go-json-experiment/json"
 )
 
 // Query has questions of type Q, and answers of type A.

@@ -1,6 +1,6 @@
 package yamljson
 
-import "github.com/go-json-experiment/json"
+import "encoding/json/v2"
 
 // Merge applies YAML documents to each other as merge patches (RFC 7396), the later to the earlier,
 // and returns the result as JSON with sorted members.

@@ -1,6 +1,6 @@
 package fastjson
 
-import "github.com/go-json-experiment/json/jsontext"
+import "encoding/json/jsontext"
 
 // AppendString appends s as a JSON string.
 func AppendString(dst []byte, s string) []byte {

@@ -13,12 +13,11 @@ package fastjson
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"slices"
 	"unsafe"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"weir/internal/fair"
 	"weir/policy"

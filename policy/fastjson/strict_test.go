@@ -1,10 +1,9 @@
 package fastjson
 
 import (
+	"encoding/json/jsontext"
 	"strings"
 	"testing"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 func TestFieldPath(t *testing.T) {

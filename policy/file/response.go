@@ -1,12 +1,11 @@
 package file
 
 import (
+	"encoding/json/jsontext"
 	"errors"
 	"maps"
 	"slices"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"weir/internal/response"
 	"weir/policy"

@@ -2,9 +2,8 @@ package capacity
 
 import (
 	"context"
+	"encoding/json/v2"
 	"fmt"
-
-	"github.com/go-json-experiment/json"
 
 	"weir/bench/internal/load"
 	weir "weir/clients/go"

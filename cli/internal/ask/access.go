@@ -8,6 +8,7 @@ import (
 	"bytes"
 	"cmp"
 	"crypto/x509"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
@@ -20,8 +21,6 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
-
-	"github.com/go-json-experiment/json"
 )
 
 // Access holds the flags that every command needs to reach a node. They also read the environment

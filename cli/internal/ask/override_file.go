@@ -1,10 +1,9 @@
 package ask
 
 import (
+	"encoding/json/v2"
 	"fmt"
 	"time"
-
-	"github.com/go-json-experiment/json"
 
 	"weir/internal/records/override"
 	"weir/limiter/customers"

@@ -1,6 +1,7 @@
 package ask
 
 import (
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
@@ -8,8 +9,6 @@ import (
 	"net/url"
 	"os"
 	"strings"
-
-	"github.com/go-json-experiment/json"
 
 	"weir/internal/english"
 	"weir/internal/storage/backupfile"

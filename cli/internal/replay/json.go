@@ -2,9 +2,8 @@ package replay
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 var errJSON = errors.New("not one whole JSON object")

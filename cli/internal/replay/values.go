@@ -3,11 +3,10 @@ package replay
 import (
 	"bufio"
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"io"
 	"regexp"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // valuesStart matches the start of a JSON array, or of an object that spans lines.

@@ -2,12 +2,11 @@ package replay
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"regexp"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // A wrapper is what a tool puts around the lines of any format: a prefix, or a JSON object, the envelope.

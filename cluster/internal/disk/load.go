@@ -2,14 +2,13 @@ package disk
 
 import (
 	"encoding/binary"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"slices"
 	"time"
-
-	"github.com/go-json-experiment/json"
 
 	"weir/cluster/internal/holder"
 	"weir/cluster/internal/membership"

@@ -1,9 +1,8 @@
 package admin
 
 import (
+	"encoding/json/jsontext"
 	"fmt"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"weir/httpfront/internal/server"
 	"weir/internal/features"

@@ -3,10 +3,9 @@ package admin
 import (
 	"cmp"
 	"context"
+	"encoding/json/v2"
 	"net/http"
 	"slices"
-
-	"github.com/go-json-experiment/json"
 
 	"weir/httpfront/activity"
 	"weir/httpfront/adminapi"

@@ -1,8 +1,8 @@
 package admin
 
 import (
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 
 	"weir/httpfront/adminapi"
 	"weir/httpfront/internal/server"

@@ -2,13 +2,12 @@ package admin
 
 import (
 	"bytes"
+	"encoding/json/v2"
 	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/go-json-experiment/json"
 
 	"weir/httpfront/adminapi"
 	"weir/httpfront/internal/server"

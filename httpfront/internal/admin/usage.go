@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"math"
@@ -11,8 +12,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/go-json-experiment/json"
 
 	"weir/httpfront/adminapi"
 	"weir/httpfront/internal/server"

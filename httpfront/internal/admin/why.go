@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"encoding/json/v2"
 	"fmt"
 	"maps"
 	"net/http"
@@ -9,8 +10,6 @@ import (
 	"net/url"
 	"slices"
 	"sync"
-
-	"github.com/go-json-experiment/json"
 
 	"weir/cluster"
 	"weir/httpfront/adminapi"

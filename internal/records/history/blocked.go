@@ -1,9 +1,8 @@
 package history
 
 import (
+	"encoding/json/v2"
 	"time"
-
-	"github.com/go-json-experiment/json"
 
 	"weir/internal/records"
 )

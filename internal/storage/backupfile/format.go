@@ -19,14 +19,13 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"hash"
 	"io"
 	"strings"
 	"time"
-
-	"github.com/go-json-experiment/json"
 
 	"weir/internal/storage/changelog"
 )
