@@ -52,7 +52,7 @@ func (p published) expect(n int, line, fields, want string) {
 	for _, name := range slices.Sorted(maps.Keys(last.Headers)) {
 		got += " " + name + "=" + last.Headers[name]
 	}
-	if got = strings.TrimSpace(fmt.Sprintf("%s %s%s", got, last.Body, last.Error)); got != want {
+	if got = strings.TrimSpace(fmt.Sprintf("%s %s%s", got, string(last.Body), string(last.Error))); got != want {
 		p.T.Errorf("%s, %s:\n got %s\nwant %s", line, fields, got, want)
 	}
 }
