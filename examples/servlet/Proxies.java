@@ -3,8 +3,8 @@ package example;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
 import jakarta.servlet.http.HttpServletRequest;
+import java.net.Inet6Address;
 import java.net.InetAddress;
-import java.net.UnknownHostException;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -92,13 +92,9 @@ final class Proxies {
     } else if (host.indexOf(':') == host.lastIndexOf(':')) {
       host = "::ffff:" + host.split(":", -1)[0];
     }
-    host = host.split("%", -1)[0];
-    if (!host.contains(":")) {
-      return null;
-    }
     try {
-      return InetAddress.getByName("[" + host + "]"); // an IPv6 literal, so Java asks no name server
-    } catch (UnknownHostException | IllegalArgumentException e) {
+      return Inet6Address.ofLiteral(host.split("%", -1)[0]); // InetAddress.ofLiteral would also accept 10.1
+    } catch (IllegalArgumentException _) {
       return null;
     }
   }

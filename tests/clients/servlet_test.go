@@ -239,7 +239,7 @@ func servletJars(t *testing.T, pom string) string {
 		return jars
 	}
 	mvn := exec.CommandContext(t.Context(), "mvn", "-B", "-q", "-f", pom, "-DoutputDirectory="+jars,
-		"org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies")
+		"validate", "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies")
 	mvn.Env = append(os.Environ(), "MAVEN_OPTS="+strings.Join(quickJVM, " ")+" "+os.Getenv("MAVEN_OPTS"))
 	if out, err := mvn.CombinedOutput(); err != nil {
 		t.Fatalf("mvn: %v\n%s", err, out)

@@ -155,9 +155,11 @@ func TestSpringBoot(t *testing.T) {
 		same(t, "the log", visit(t, plain).text("GET /warnings"), before)
 	})
 
-	t.Run("with the manual's line for CORS, a browser reads a refusal, and preflights are free", func(t *testing.T) {
-		if line := nodetest.Block(t, javaPage, "cors"); !strings.Contains(nodetest.ReadFile(t, "testdata/spring/Shop.java"), line) {
-			t.Errorf("Shop.java lacks the manual's line %q", line)
+	t.Run("with the manual's lines for CORS, a browser reads a refusal, and preflights are free", func(t *testing.T) {
+		for line := range strings.Lines(nodetest.Block(t, javaPage, "cors")) {
+			if !strings.Contains(nodetest.ReadFile(t, "testdata/spring/Shop.java"), line) {
+				t.Errorf("Shop.java lacks the manual's line %q", line)
+			}
 		}
 		v := visit(t, cors)
 		for _, statuses := range []string{"200 200", "200 200", "200 429"} {
@@ -258,7 +260,7 @@ func startSpring(t *testing.T, settings map[string]string, variants []string) ma
 		"testdata/spring/Shop.java", "testdata/spring/Tokens.java", servletExample+"/spring/WeirConfiguration.java")
 	line := slices.Concat([]string{"java"}, quickJVM, []string{"-cp", classPath, "-Djava.io.tmpdir=" + t.TempDir(),
 		"-Dserver.address=127.0.0.1", "-Dserver.port=0", "-Dspring.main.banner-mode=off", "-Dlogging.level.root=off",
-		"-Dlogging.level.weir=warn", "-XX:ActiveProcessorCount=4"}) // with fewer than three, Java 17 uses no common pool
+		"-Dlogging.level.weir=warn", "-XX:ActiveProcessorCount=4"}) // gives the common pool three threads on any machine
 	properties := nodetest.Block(t, javaPage, "application.properties") + nodetest.Block(t, javaPage, "behind-a-proxy")
 	line = append(line, "-Dspring.config.location="+tempFile(t, "application.properties", properties))
 	for name, value := range settings {

@@ -40,13 +40,14 @@ import org.springframework.security.core.userdetails.User;
 import org.springframework.security.core.userdetails.UserDetailsService;
 import org.springframework.security.web.SecurityFilterChain;
 import org.springframework.security.web.access.intercept.AuthorizationFilter;
-import org.springframework.web.bind.annotation.CrossOrigin;
 import org.springframework.web.bind.annotation.RequestBody;
 import org.springframework.web.bind.annotation.RequestMapping;
 import org.springframework.web.bind.annotation.RequestParam;
 import org.springframework.web.bind.annotation.RestController;
 import org.springframework.web.client.RestClient;
 import org.springframework.web.context.request.async.DeferredResult;
+import org.springframework.web.cors.CorsConfiguration;
+import org.springframework.web.cors.UrlBasedCorsConfigurationSource;
 import org.springframework.web.filter.ForwardedHeaderFilter;
 import org.springframework.web.filter.UrlHandlerFilter;
 import org.springframework.web.multipart.MultipartFile;
@@ -99,7 +100,13 @@ public class Shop {
     http.authorizeHttpRequests(requests -> requests.anyRequest().authenticated());
     http.addFilterBefore(new Tokens(), AuthorizationFilter.class);
     if (environment.containsProperty("shop.cors")) {
-      http.cors(Customizer.withDefaults());
+      var allowed = new CorsConfiguration();
+      allowed.addAllowedOrigin("https://app.example");
+      allowed.addAllowedMethod("*");
+      allowed.addAllowedHeader("*");
+      var paths = new UrlBasedCorsConfigurationSource();
+      paths.registerCorsConfiguration("/**", allowed);
+      http.cors(cors -> cors.configurationSource(paths));
     }
     context.getBeanProvider(WeirFilter.class).ifAvailable(filter -> http.addFilterAfter(filter, AuthorizationFilter.class));
     if ("chain".equals(environment.getProperty("shop.forwarded"))) {
@@ -145,14 +152,8 @@ public class Shop {
     });
   }
 
-  @RequestMapping({"/four", "/slot", "/token", "/quota/ok"})
+  @RequestMapping({"/cross-origin", "/four", "/slot", "/token", "/quota/ok"})
   String ok() {
-    return "ok";
-  }
-
-  @CrossOrigin("https://app.example")
-  @RequestMapping("/cross-origin")
-  String crossOrigin() {
     return "ok";
   }
 
