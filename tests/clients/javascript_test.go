@@ -56,9 +56,7 @@ func TestJavaScriptMiddlewareWorksWithNewestFrameworks(t *testing.T) {
 	effort.Repetition(t)
 	needsJavaScript(t)
 	t.Parallel()
-	root := t.TempDir()
-	shell(t, "../..", fmt.Sprintf("git ls-files -z clients/js clients/*.json docs | xargs -0 cp --parents -t %q", root))
-	folder := filepath.Join(root, "clients/js")
+	folder := copyJavaScriptClient(t)
 	install := []string{"install", "--ignore-scripts", "--no-audit", "--no-fund", "--save-dev"}
 	for _, name := range []string{
 		"express", "express-ws", "hono", "@hono/node-server", "fastify", "koa", "ws", "socket.io", "socket.io-client",
@@ -67,6 +65,29 @@ func TestJavaScriptMiddlewareWorksWithNewestFrameworks(t *testing.T) {
 		install = append(install, name+"@latest")
 	}
 	npmIn(t, folder, nil, install...)
+	testJavaScriptMiddleware(t, folder, "express", "stores")
+}
+
+// The client's tests import Hono 5. This test compiles and runs a copy of them with Hono 4.
+func TestJavaScriptMiddlewareWorksWithHono4(t *testing.T) {
+	effort.Gate(t)
+	needsJavaScript(t)
+	t.Parallel()
+	folder := copyJavaScriptClient(t)
+	shell(t, client, fmt.Sprintf("cp -a node_modules %q", folder))
+	shell(t, folder, "rm -r node_modules/hono && mv node_modules/hono4 node_modules/hono")
+	testJavaScriptMiddleware(t, folder, "choice", "forwarded", "middleware-habits", "permit", "protection")
+}
+
+// copyJavaScriptClient copies the client with the files that its tests read, and returns its folder.
+func copyJavaScriptClient(t *testing.T) string {
+	root := t.TempDir()
+	shell(t, "../..", fmt.Sprintf("git ls-files -z clients/js clients/*.json docs | xargs -0 cp --parents -t %q", root))
+	return filepath.Join(root, "clients/js")
+}
+
+// testJavaScriptMiddleware builds a copy of the client, and runs the tests of its middleware and those of further files.
+func testJavaScriptMiddleware(t *testing.T, folder string, further ...string) {
 	npmIn(t, folder, nil, "run", "pretest")
 	t.Run("middleware", func(t *testing.T) {
 		_, env := startForJavaScript(t, 1, javaScriptScenarioPolicy(t))
@@ -79,7 +100,7 @@ func TestJavaScriptMiddlewareWorksWithNewestFrameworks(t *testing.T) {
 	t.Run("built-in policy", func(t *testing.T) {
 		_, env := startForJavaScript(t, 3, "../../policy/file/default.yaml")
 		run := []string{"run", "test:files", "--"}
-		for _, name := range []string{"express", "hono", "middleware", "routers", "existing-apps", "slots", "slot-endings", "stores"} {
+		for _, name := range append(further, "hono", "middleware", "routers", "existing-apps", "slots", "slot-endings") {
 			run = append(run, "build/"+name+".test.js")
 		}
 		npmIn(t, folder, env, run...)

@@ -8,7 +8,6 @@ import { Client } from "weir-client";
 import { fresh, nodes } from "./live.js";
 
 const entries = Object.keys(JSON.parse(readFileSync("package.json", "utf8")).exports).map((entry) => `weir-client${entry.slice(1)}`);
-const canRequireModules = process.allowedNodeEnvironmentFlags.has("--no-experimental-require-module");
 
 test("a program in CommonJS compiles, and runs where require cannot load ES modules", async () => {
   const program = `${entries.map((entry, i) => `import entry${i} = require("${entry}");`).join("\n")}
@@ -19,14 +18,11 @@ weir.check([{ key: "${fresh()}", limit: 5, window: "1h" }]).then(({ checks }) =>
   writeFileSync("build/program.cts", program);
   // With node16, TypeScript rejects the types of an ES module, as Jest rejects its code.
   execFileSync("node_modules/.bin/tsc", ["--ignoreConfig", "--strict", "--module", "node16", "build/program.cts"], { stdio: "inherit" });
-  const flags = canRequireModules ? ["--no-experimental-require-module"] : [];
-  const printed = execFileSync(process.execPath, [...flags, "build/program.cjs"], { encoding: "utf8" });
+  const printed = execFileSync(process.execPath, ["--no-require-module", "build/program.cjs"], { encoding: "utf8" });
   const names = await Promise.all(entries.map(async (entry) => Object.keys(await import(entry)).sort()));
   assert.deepEqual(JSON.parse(printed), [4, names]);
 });
 
-test("where require can load ES modules, it gets the same classes as import", {
-  skip: !Reflect.get(process.features, "require_module"),
-}, () => {
+test("where require can load ES modules, it gets the same classes as import", () => {
   assert.equal(createRequire(import.meta.url)("weir-client").Client, Client);
 });

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { json } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
 import { Agent } from "undici";
+import { Agent as Agent7 } from "undici7";
 import { type ApiRequest, Client, type ClientOptions } from "weir-client";
 import { Hints, type Keys } from "../dist/calls/hints.js";
 import { allowed } from "./fake.js";
@@ -13,6 +14,7 @@ const transports: Record<string, Partial<ClientOptions> & { login?: string }> = 
   "node:http": { login: ":secret@" },
   fetch: { fetch },
   undici: { dispatcher: new Agent() },
+  "undici 7": { dispatcher: new Agent7() },
 };
 
 /** Returns a client of the nodes a, b and c. Without hints it asks them in that order. Time stands still. */

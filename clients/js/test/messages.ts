@@ -45,7 +45,7 @@ test("messages keep their order, and the first refusal closes only the socket", 
 });
 
 test("a flood stays outside the process while a message is handled", async (t) => {
-  const { promise: proceeding, resolve: proceed } = withResolvers();
+  const { promise: proceeding, resolve: proceed } = Promise.withResolvers<void>();
   let handled = 0;
   const { visitor, ws } = await connect(t, () => proceeding.then(() => handled++));
   const received = t.mock.fn();
@@ -77,11 +77,3 @@ test("messages that arrive before the visitor closes are handled", async (t) => 
   await ended;
   assert.deepEqual(handled, numbers(100));
 });
-
-function withResolvers(): { promise: Promise<void>; resolve: () => void } {
-  let resolve = () => {};
-  const promise = new Promise<void>((settle) => {
-    resolve = settle;
-  });
-  return { promise, resolve };
-}

@@ -64,8 +64,7 @@ for (const [name, fail] of Object.entries({
 
 test("behind a load balancer, a connection that has answered since is tried before a new one", async (t) => {
   const sockets: Socket[] = [];
-  let arrive = () => {};
-  const arrived = new Promise<void>((resolve) => (arrive = resolve));
+  const { promise: arrived, resolve: arrive } = Promise.withResolvers<void>();
   const port = await serve(t, ({ socket }, response) => {
     if (sockets.push(socket) === 1) arrive();
     else allow(response);

@@ -1,11 +1,11 @@
 // Properties of the parser of HTTP responses. With FUZZ_SECONDS, as scripts/fuzz sets it, each runs for that long.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { ResponseReader } from "../dist/transport/response.js";
 
 const seconds = Number(process.env.FUZZ_SECONDS ?? 0);
-const runs = seconds > 0 ? { numRuns: Number.MAX_SAFE_INTEGER, interruptAfterTimeLimit: 1000 * seconds } : { numRuns: 300 };
+const runs = seconds > 0 ? { numRuns: Number.MAX_SAFE_INTEGER, plugins: [fc.interruptAfterTimeLimit(1000 * seconds)] } : { numRuns: 300 };
 
 const offsets = fc.array(fc.nat(400), { maxLength: 20 });
 
@@ -76,7 +76,7 @@ function outcome(parts: Buffer[]) {
   }
 }
 
-test("one reader returns each valid response with its last byte, however the bytes are divided", () => {
+test("one reader returns each valid response with its last byte, however the bytes are divided", async () => {
   const property = fc.property(fc.array(fc.tuple(responses, offsets), { maxLength: 3 }), (series) => {
     const reader = new ResponseReader();
     for (const [{ bytes, want }, offsets] of series) {
@@ -86,16 +86,16 @@ test("one reader returns each valid response with its last byte, however the byt
       if (want.keep === 0) return;
     }
   });
-  fc.assert(property, runs);
+  await fc.assert(property, runs);
 });
 
-test("a damaged response has the same outcome however its bytes are divided, and only the parser's own errors", () => {
+test("a damaged response has the same outcome however its bytes are divided, and only the parser's own errors", async () => {
   const property = fc.property(damaged, offsets, (bytes, offsets) => {
     const whole = outcome([bytes]);
     assert.deepEqual(outcome(divide(bytes, offsets)), whole);
     if (typeof whole === "string") assert.match(whole, /^sent an answer (that is not HTTP|of more than 64 MiB)$/);
   });
-  fc.assert(property, runs);
+  await fc.assert(property, runs);
 });
 
 test("the parser copies each byte of a chunked body once", (t) => {

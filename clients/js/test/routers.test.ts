@@ -4,7 +4,7 @@ import type { RequestListener } from "node:http";
 import { test } from "node:test";
 import { getRequestListener } from "@hono/node-server";
 import type express from "express";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Hono } from "hono";
 import { matchedRoutes } from "hono/route";
 import type { Client } from "weir-client";
@@ -88,7 +88,7 @@ for (const [name, build] of [
     const port = await serve(t, (request, response) => app(request, response));
     const numRuns = Number(process.env.RUNS ?? 100);
     let reached = 0;
-    const property = fc.asyncProperty(cases, async ({ segments, form, level, start, end }) => {
+    const property = fc.property(cases, async ({ segments, form, level, start, end }) => {
       const pattern = segments.map(({ word, mounted }, i) => `/${word.replace(":", `:p${i}`)}${mounted ? "|" : ""}`).join("");
       const mounts = pattern.split("|");
       const path = mounts.pop() || "/";
@@ -110,7 +110,7 @@ for (const [name, build] of [
         assert.deepEqual([sent[0]?.route, Object.keys(sent[0]?.params ?? {}).sort()], [route, route.match(/p\d/g) ?? []], context);
       }
     });
-    await fc.assert(property, { seed: 1, numRuns, includeErrorInReport: true });
+    await fc.assert(property, { seed: 1, numRuns, noDefaultPlugins: true, plugins: [fc.defaultReporter({ includeErrorInReport: true })] });
     assert(reached > numRuns / 5, `only ${reached} requests reached the handler`);
   });
 }

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { ThrottlerStorageService } from "@nestjs/throttler/dist/throttler.service.js";
 import type { ThrottlerStorage } from "@nestjs/throttler/dist/throttler-storage.interface.js";
 import { MemoryStore, type Options, type Store } from "express-rate-limit";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { type RateLimiterAbstract, RateLimiterMemory, RateLimiterRes } from "rate-limiter-flexible";
 import { WeirStore } from "weir-client/express-rate-limit";
 import { type FastifyStore, weirStore } from "weir-client/fastify-rate-limit";
@@ -20,16 +20,17 @@ const numRuns = repeating ? 80 : 20;
 const keys = ["alice", "bob"];
 
 /** Returns the steps for a seed. Operations that are listed twice are twice as likely. */
-function steps<const Operation extends string>(seed: number, ...operations: Operation[]) {
+async function steps<const Operation extends string>(seed: number, ...operations: Operation[]) {
   const step = fc.record({ operation: fc.constantFrom(...operations), key: fc.constantFrom(...keys), n: fc.constantFrom(1, 2, 3) });
-  return fc.sample(step, { seed, numRuns, unbiased: true }).entries();
+  const sample = await fc.sample<{ operation: Operation; key: string; n: number }>(step, { seed, numRuns, plugins: [fc.unbiased()] });
+  return sample.entries();
 }
 
 test("express-rate-limit", async (t) => {
   const { options, prefix, pass } = storeCluster(t);
   const [memory, weir]: [Store, Store] = [new MemoryStore(), new WeirStore({ ...options, prefix })];
   for (const store of [memory, weir]) store.init?.({ windowMs: window } as Options);
-  for (const [i, { operation, key, n }] of steps(1, "increment", "increment", "increment", "get", "decrement", "resetKey", "pass")) {
+  for (const [i, { operation, key, n }] of await steps(1, "increment", "increment", "increment", "get", "decrement", "resetKey", "pass")) {
     if (operation === "pass") await pass(n * hour);
     if (operation === "pass" || (operation === "decrement" && ((await memory.get?.(key))?.totalHits ?? 0) < 2)) continue;
     const call = async (store: Store) => {
@@ -54,7 +55,7 @@ for (const [seed, setting] of ["no setting", "continueExceeding", "exponentialBa
         store[operation](key, done, window, 2);
       });
     // The memory store announces a back-off but ends it after one window. Weir keeps it, as Redis does.
-    const sequence = backsOff ? steps(seed, "incr") : steps(seed, "incr", "incr", "incr", "incr", "read", "decr", "pass");
+    const sequence = await (backsOff ? steps(seed, "incr") : steps(seed, "incr", "incr", "incr", "incr", "read", "decr", "pass"));
     for (const [i, { operation, key, n }] of sequence) {
       if (operation === "pass") await pass(n * hour);
       if (operation === "pass" || (operation === "decr" && (await call(memory, "read", key))[0] === 1)) continue;
@@ -70,7 +71,7 @@ for (const blockDuration of [0, 5.5 * 3600]) {
     const settings = { keyPrefix: prefix, points: 4, duration: window / 1000, blockDuration };
     const [memory, weir] = [new RateLimiterMemory(settings), new RateLimiterWeir({ ...settings, weir: options })];
     const others = ["penalty", "reward", "get", "set", "block", "delete", "pass"] as const;
-    for (const [i, { operation, key, n }] of steps(blockDuration, "consume", "consume", "consume", "consume", ...others)) {
+    for (const [i, { operation, key, n }] of await steps(blockDuration, "consume", "consume", "consume", "consume", ...others)) {
       if (operation === "pass") {
         await pass(n * hour);
         for (const key of keys) if (((await memory.get(key))?.msBeforeNext ?? 0) < 0) await memory.delete(key); // as its timer would
@@ -104,7 +105,7 @@ for (const blockDuration of [0, 2.5 * hour]) {
     t.after(() => memory.onApplicationShutdown());
     const weir: ThrottlerStorage = new WeirThrottlerStorage({ ...options, prefix });
     const ttl = 1000 * hour; // the test cannot move rolling counts
-    for (const [i, { operation, key, n }] of steps(blockDuration, "hit", "hit", "hit", "hit", "pass")) {
+    for (const [i, { operation, key, n }] of await steps(blockDuration, "hit", "hit", "hit", "hit", "pass")) {
       if (operation === "pass") {
         await pass(n * hour);
         continue;

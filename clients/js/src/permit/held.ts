@@ -35,10 +35,7 @@ export function hold(client: Keeper, request: ApiRequest, decision: Decision, { 
   const free = client.keep(request, decision, renewal.signal);
   let timer: ReturnType<typeof setTimeout> | undefined;
   let ended = false;
-  let resolveReleased = () => {};
-  const released = new Promise<void>((resolve) => {
-    resolveReleased = resolve;
-  });
+  const { promise: released, resolve: resolveReleased } = Promise.withResolvers<void>();
   const cancel = () => clearTimeout(timer);
   return {
     released,

@@ -11,7 +11,7 @@ interface Controller {
   abort(reason: Error): void;
 }
 
-/** Makes calls with a dispatcher of undici 7. It needs less CPU time than Node's HTTP client, because it creates no streams. */
+/** Makes calls with a dispatcher of undici 7 or 8. It needs less CPU time than Node's HTTP client, because it creates no streams. */
 export function connectThrough(dispatcher: Dispatcher): Connect {
   return (url, headers) => {
     const { origin, pathname } = new URL(url);

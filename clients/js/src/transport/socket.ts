@@ -80,7 +80,7 @@ class Connection {
       .on("connect", () => (this.#address = this.#socket.remoteAddress))
       .on(secure ? "secureConnect" : "connect", () => (this.#ready = true))
       .on("timeout", () => this.#call || this.close())
-      .on("data", (bytes) => this.#read(bytes))
+      .on("data", (bytes: Buffer) => this.#read(bytes))
       .on("end", () => this.#read())
       .on("error", (error) => socket === this.#socket && this.#dial.failUnlessMoved(() => this.#fail(error)));
   }
