@@ -38,7 +38,7 @@ func TestParseRedisVersion(t *testing.T) {
 	for output, want := range map[string]string{
 		"Redis server v=8.8.0 sha=00000000:0 bits=64\n":  "Redis 8.8.0",
 		"Valkey server v=9.1.0 sha=00000000:0 bits=64\n": "Valkey 9.1.0",
-		"redis-cli 8.8.0\n":                              "",
+		"redis-cli 8.8.0\n": "",
 	} {
 		if got, err := parseRedisVersion(output); got != want || (err != nil) != (want == "") {
 			t.Errorf("%q: %q, %v", output, got, err)

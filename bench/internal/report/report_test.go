@@ -123,7 +123,7 @@ func TestEachPartIsInTheStampOfItsLatestRun(t *testing.T) {
 
 func TestCheckBlocks(t *testing.T) {
 	for page, valid := range map[string]bool{
-		measured("run", "") + measured("go", "old\n"):            true,
+		measured("run", "") + measured("go", "old\n"): true,
 		measured("og", ""):                                       false,
 		measured("go, table", ""):                                false,
 		"<!-- measured: go -->\n":                                false,
