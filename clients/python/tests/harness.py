@@ -60,7 +60,7 @@ class Node:
         self._command = [binary, "serve", f"--policy={policy}", "--in-memory", "--log-level=error", *flags]
         self.addresses = dict.fromkeys(("http", "admin", "gossip", "rpc"), f"{ip}:0")
 
-    def __enter__(self) -> "Node":
+    def __enter__(self) -> Node:
         self.start()
         return self
 
@@ -103,7 +103,7 @@ class Server:
     def log(self) -> str:
         return self._log.read_text()
 
-    def __enter__(self) -> "Server":
+    def __enter__(self) -> Server:
         return self
 
     def __exit__(self, *_: object) -> None:

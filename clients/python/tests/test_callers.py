@@ -112,7 +112,7 @@ def test_dependency_asks_for_the_middleware() -> None:
         TestClient(app).get("/")
 
 
-class Org(str, enum.Enum):  # unlike a StrEnum, its str() is "Org.ACME"
+class Org(str, enum.Enum):  # noqa: UP042 (unlike a StrEnum, its str() is "Org.ACME")
     ACME = "acme"
 
 

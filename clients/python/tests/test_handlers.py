@@ -1,6 +1,7 @@
 """The permit inside a handler, in each form of the middleware."""
 
 import asyncio
+import inspect
 import io
 import threading
 from collections.abc import Callable, Iterator
@@ -65,7 +66,7 @@ class Site:
             async def async_view(request: fastapi.Request) -> Any:
                 return kind(await handler(request))
 
-            return async_view if asyncio.iscoroutinefunction(handler) else view
+            return async_view if inspect.iscoroutinefunction(handler) else view
 
         if "django" in form:
             urlpatterns[:] = [path("", view_for(StreamingHttpResponse))]

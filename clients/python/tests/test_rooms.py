@@ -10,7 +10,7 @@ PACKAGE = Path(__file__).parents[1] / "src/weir_client"
 
 # The folders and top-level modules of each room. A room may import itself and those before it.
 ROOMS = {
-    "basics": "_compat _errors _ids _log",
+    "basics": "_errors _ids _log",
     "types": "_types",
     "transport": "_transport",
     "calls": "_calls _fallback",

@@ -47,9 +47,7 @@ def secure(binary: str, files: Path) -> Iterator[Node]:
 
 
 def trusting(ca: Path) -> ssl.SSLContext:
-    context = ssl.create_default_context(cafile=ca)
-    context.verify_flags |= ssl.VERIFY_X509_STRICT  # the default from Python 3.13 on
-    return context
+    return ssl.create_default_context(cafile=ca)
 
 
 def errors(caplog: pytest.LogCaptureFixture) -> list[str]:

@@ -2,9 +2,8 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, Literal, TypedDict
+from typing import Any, Literal, Required, TypedDict
 
-from ._compat import Required
 from ._errors import RequestError
 
 JSON = Mapping[str, Any]

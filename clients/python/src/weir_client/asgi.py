@@ -2,7 +2,7 @@
 
 import functools
 from collections.abc import Awaitable, Callable, Mapping, MutableMapping
-from typing import Any, TypeVar
+from typing import Any
 
 from ._async_client import AsyncClient
 from ._middleware import Params
@@ -19,12 +19,11 @@ from ._types import Caller, Decision, Details, Request
 
 __all__ = ["WeirMiddleware"]
 
-_T = TypeVar("_T")
 _Scope = MutableMapping[str, Any]
 _Message = MutableMapping[str, Any]
 _Receive = Callable[[], Awaitable[_Message]]
 _Send = Callable[[_Message], Awaitable[None]]
-_Part = Callable[[_Scope], _T | Awaitable[_T | None] | None]
+type _Part[T] = Callable[[_Scope], T | Awaitable[T | None] | None]
 
 
 class WeirMiddleware:

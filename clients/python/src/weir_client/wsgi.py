@@ -1,14 +1,12 @@
 """Middleware for any WSGI application. Flask and Django have modules of their own."""
 
-from __future__ import annotations  # or each request would evaluate those of nested functions
-
 import functools
 from collections.abc import Callable, Iterable, Mapping
 from http.client import responses
 from typing import Any
+from wsgiref.types import StartResponse, WSGIApplication, WSGIEnvironment
 
 from ._client import Client
-from ._compat import StartResponse, WSGIApplication, WSGIEnvironment
 from ._middleware import Params, check_functions, further_headers, is_preflight, refusal
 from ._middleware._cors import Cors, cors_headers, django_cors, flask_cors
 from ._middleware._forms import COUNTED, has_extension, warn_if_counted, warn_if_flask_serves

@@ -15,7 +15,7 @@ HTTPS_REMEDY = "use https:// if the node has a --tls-cert"
 
 _CA_LACKS_KEY_USAGE = 92  # OpenSSL's X509_V_ERR_CA_CERT_MISSING_KEY_USAGE
 _KEY_USAGE_REMEDY = (
-    "Python 3.13 and later require keyUsage in a CA; issue the CA's certificate again with the same key and subject "
+    "Python requires keyUsage in a CA; issue the CA's certificate again with the same key and subject "
     "and `-addext keyUsage=critical,keyCertSign,cRLSign`, or pass the option tls with "
     "`tls.verify_flags &= ~ssl.VERIFY_X509_STRICT`"
 )

@@ -15,7 +15,7 @@ class Takes:
 
     __slots__ = ("_is_open", "_jobs", "_token")
 
-    def __enter__(self) -> "Takes":
+    def __enter__(self) -> Takes:
         self._jobs: list[tuple[Job, Undo]] = []
         self._is_open = True
         self._token = _current.set(self)

@@ -7,8 +7,7 @@ the `environ` and returns pairs of header and value.
 from collections.abc import Callable, Iterable
 from importlib import import_module
 from typing import Any
-
-from .._compat import WSGIEnvironment
+from wsgiref.types import WSGIEnvironment
 
 Cors = Callable[[WSGIEnvironment], Iterable[tuple[str, str]]]
 

@@ -1,13 +1,11 @@
 """Finds the status of a request to a blocking application."""
 
-from __future__ import annotations  # or each request would evaluate those of nested functions
-
 import select
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from typing import Any
+from wsgiref.types import StartResponse, WSGIApplication, WSGIEnvironment
 
-from .._compat import StartResponse, WSGIApplication, WSGIEnvironment
 from .._permit import Permit
 from ._outcome import BaseOutcome
 

@@ -2,8 +2,8 @@
 
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
+from wsgiref.types import StartResponse, WSGIApplication, WSGIEnvironment
 
-from .._compat import StartResponse, WSGIApplication, WSGIEnvironment
 from .._permit import Permit, ReleaseOnError
 from ._completion import Completion, split
 

@@ -5,7 +5,6 @@ import itertools
 import math
 import select
 import ssl
-import sys
 from collections.abc import AsyncIterator, Callable, Coroutine
 from contextlib import asynccontextmanager, suppress
 from time import monotonic
@@ -24,7 +23,7 @@ class _Connection(asyncio.Protocol):
 
     _done: asyncio.Future[Response] | None = None
 
-    def __init__(self, pool: "AsyncPool", expiry: float) -> None:
+    def __init__(self, pool: AsyncPool, expiry: float) -> None:
         self._pool = pool  # so that the loop keeps the pool and its sender alive
         self.expiry = expiry
         self._poll = select.poll() if hasattr(select, "poll") else None  # Windows has none
@@ -156,7 +155,7 @@ async def _timeout(seconds: float, extend: Callable[[float], float]) -> AsyncIte
     try:
         yield
     except asyncio.CancelledError:
-        if not expired or (sys.version_info >= (3, 11) and task.uncancel()):  # another task has cancelled this one
+        if not expired or task.uncancel():  # another task has cancelled this one
             raise
         raise TimeoutError from None
     finally:

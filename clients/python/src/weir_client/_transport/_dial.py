@@ -9,15 +9,13 @@ import os
 import selectors
 import socket
 from contextlib import ExitStack, suppress
-from typing import Any, TypeVar
+from typing import Any
 
 import aiohappyeyeballs
 
 from ._http import TIMEOUT_STEPS, Address
 from ._names import Found, further_addresses
 from ._native import for_threads
-
-T = TypeVar("T")
 
 
 def dial(address: Address, turn: int, seconds: float) -> socket.socket:
@@ -95,7 +93,7 @@ async def _race(found: Found, turn: int, seconds: float) -> socket.socket:
     return await aiohappyeyeballs.start_connection(_rotated(found, turn), happy_eyeballs_delay=delay)
 
 
-def _rotated(addresses: list[T], turn: int) -> list[T]:
+def _rotated[T](addresses: list[T], turn: int) -> list[T]:
     """Let each connection begin with another address, so that a retry avoids a node that accepts but hangs."""
     first = turn % (len(addresses) or 1)
     return addresses[first:] + addresses[:first]

@@ -5,12 +5,10 @@ client shares connections and locks among threads, so it then uses the blocking 
 """
 
 import sys
-from typing import TypeVar, cast
-
-T = TypeVar("T")
+from typing import cast
 
 
-def for_threads(current: T, module: str, name: str) -> T:
+def for_threads[T](current: T, module: str, name: str) -> T:
     """Return current, which has that name in that module, or its original if gevent has left threads alone."""
     monkey = sys.modules.get("gevent.monkey")
     if monkey is None or monkey.is_module_patched("threading"):

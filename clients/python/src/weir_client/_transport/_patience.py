@@ -26,7 +26,7 @@ class Pings:
     sent: float = -math.inf  # of the latest
     answer: tuple[float, float] = (-math.inf, 0)  # when the latest one with an answer was sent, and its patience
     heard: float = -math.inf  # when the node last answered a call, or an overloaded one heard it
-    others: Sequence["Pings"] = ()  # of the cluster's addresses
+    others: Sequence[Pings] = ()  # of the cluster's addresses
 
     def note(self, sent: float, response: Response) -> None:
         if response.status >= HTTPStatus.INTERNAL_SERVER_ERROR:

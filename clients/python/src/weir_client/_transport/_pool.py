@@ -1,6 +1,5 @@
 """Blocking connections to one node."""
 
-import concurrent.futures
 import itertools
 import math
 import socket
@@ -159,7 +158,7 @@ class Exchange:
 def _await_error(connecting: Future[Opened], seconds: float) -> BaseException | None:
     """Wait for a connection, and return why it has failed. Exceptions that interrupt the caller pass through."""
     for _ in range(TIMEOUT_STEPS):
-        with suppress(TimeoutError, concurrent.futures.TimeoutError):  # two classes in Python 3.10
+        with suppress(TimeoutError):
             return connecting.exception(seconds / TIMEOUT_STEPS)
     raise NotProcessedError("timed out while connecting")
 

@@ -3,11 +3,8 @@
 import socket
 import ssl
 from collections.abc import Callable
-from typing import TypeVar
 
 from ._polled import PolledSocket
-
-T = TypeVar("T")
 
 
 class TLSSocket:
@@ -32,7 +29,7 @@ class TLSSocket:
         except ssl.SSLEOFError:  # like SSLSocket, which accepts an end without close_notify
             return b""
 
-    def _run(self, operation: Callable[[], T]) -> T:
+    def _run[T](self, operation: Callable[[], T]) -> T:
         """Exchange bytes with the socket until the operation succeeds."""
         while True:
             try:
