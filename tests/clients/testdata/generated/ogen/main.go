@@ -43,7 +43,7 @@ func request(route string) weir.DecideRequest {
 }
 
 func ask(client *weir.Client, body weir.DecideBody) *weir.DecideAnswer {
-	response, err := client.Decide(context.Background(), body)
+	response, err := client.Decide(context.Background(), body, weir.DecideParams{})
 	if err != nil {
 		log.Fatal(err)
 	}
