@@ -33,6 +33,8 @@ func Main(m goleak.TestingM, options ...goleak.Option) {
 	for _, name := range []string{"http_proxy", "HTTP_PROXY", "all_proxy", "ALL_PROXY"} {
 		os.Unsetenv(name)
 	}
+	// After an unread body, net/http sleeps for half a second and then closes the connection. goleak waits less long.
+	options = append(options, goleak.IgnoreAnyFunction("net/http.(*conn).closeWriteAndWait"))
 	goleak.VerifyTestMain(m, append(options, goleak.Cleanup(func(status int) {
 		os.RemoveAll(buildDir)
 		os.Exit(status)
