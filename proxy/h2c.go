@@ -29,8 +29,9 @@ func (t *transport) sendH2C(r *http.Request) (*http.Response, error) {
 	}
 	kept := t.keep(r.Body)
 	resp, err := lane.RoundTrip(withBody(r, kept))
-	hasBody := kept.size <= maxKept && visitOf(r).body.end.Load() != dropped // it is dropped after a pause of keepTime
-	sendsAgain := isTurnedAway(err) && r.Context().Err() == nil && hasBody
+	mayRepeat := isTurnedAway(err) && r.Context().Err() == nil // in all other cases, the transport may still read kept
+	isDropped := visitOf(r).body.end.Load() == dropped         // after a pause of keepTime
+	sendsAgain := mayRepeat && !isDropped && kept.size <= maxKept
 	kept.isPassedOn.Store(sendsAgain)
 	close(kept.decided)
 	if !sendsAgain {
