@@ -130,7 +130,7 @@ func TestReplayAsksWhetherTheHeaderIsComplete(t *testing.T) {
 		{name: "nor with one hop", line: arrived, hops: 1, flags: flag + " --missing-hops=1", want: "2:", says: "trusts no entry"},
 		{
 			name: "nor in a named field", line: own + `"}`, hops: 2, flags: ownTime + " --address-field=x_forwarded_for --missing-hops=2",
-			want: "2:", says: "trusts no entry",
+			want: "2:", says: "let any --address-field name the peer's address",
 		},
 		{name: "no number of hops", line: arrived, flags: "--missing-hops=-1", want: "2:", says: "-1 is not between 0 and 1000"},
 	})

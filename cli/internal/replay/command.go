@@ -284,7 +284,7 @@ func (c *Command) checkMissingHops(p *policy.Policy) error {
 	}
 	if hops := max(p.ClientIP.TrustedHops, 1); *c.MissingHops >= hops {
 		return fmt.Errorf("--missing-hops: with trusted_hops %d, a node trusts no entry of the logged header; "+
-			"replay the peer's address instead, without --missing-hops and --forwarded-for", hops)
+			"leave out --missing-hops and --forwarded-for, and let any --address-field name the peer's address", hops)
 	}
 	return nil
 }
