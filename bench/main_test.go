@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -56,7 +55,7 @@ func TestHelp(t *testing.T) {
 
 func TestPolicyHasTheLimitsOfTheModel(t *testing.T) {
 	p, warnings, err := file.Parse("policy.yaml", []byte(policyText))
-	if err != nil || len(warnings) != 1 || !strings.Contains(fmt.Sprint(warnings[0]), "effect") { // global has the default one
+	if err != nil || len(warnings) != 0 {
 		t.Fatal(err, warnings)
 	}
 	for _, r := range []routes.Route{routes.Open, routes.Scarce, routes.Single, routes.Alone} {

@@ -1,7 +1,7 @@
 # What the load generator asks weir to limit. Nothing to speak of drains in these
 # windows while a run lasts, so that what may be admitted is known exactly.
 version: 1
-global: {limit: 1000000000, window: 366d}
+global: {limit: 1000000000, window: 366d, effect: revoke_session}
 buckets:
   "guild:emojis:list::guild_id": {limit: 1000000000, window: 366d}
   "guild:members:list::guild_id": {limit: 100, window: 366d}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -32,7 +33,7 @@ func TestDecideShowsRefundsAndResets(t *testing.T) {
 			"tokens  yes        100         70           0s          18m\n"},
 		{"--bucket tokens --action peek --cost 101", exitFailed, "refused by bucket tokens, and waiting does not help",
 			"tokens  no         100         70        never          18m\n\ntokens: the cost is above the limit, so it never fits\n"},
-		{"--bucket tokens --action charge --cost 220", exitOK, "Account 1001 (session): charged 220; 250 of 100 used in tokens",
+		{"--bucket tokens --action charge --cost 220 --no-flags", exitOK, "Account 1001 (session): charged 220; 250 of 100 used in tokens",
 			"tokens  no         100          0   1h 30m 36s       2h 30m\n\ntokens: in debt by about 150, free again in 1h 30m 36s\n"},
 		{"--bucket tokens --action peek --flag PREMIUM", exitFailed, "refused by bucket tokens, free again in 1h 30m 6s",
 			"tokens  no         600          0    1h 30m 6s       2h 30m\n\ntokens: in debt by about 900, free again in 1h 30m 6s\n"},
@@ -44,7 +45,7 @@ func TestDecideShowsRefundsAndResets(t *testing.T) {
 		{"--bucket chats --action refund --cost 0", exitFailed, "nothing changed: no bucket counts the cost of this request. Leave out --cost to refund one request", ""},
 		{"--bucket tokens --action reset --credential bot", exitOK, "nothing changed: Account 1001 (bot) has no count in these buckets",
 			"tokens  yes        100        100           0s           0s\n"},
-		{"--bucket tokens --action refund --cost 150", exitOK, "Account 1001 (session): refunded 150; 100 of 100 used in tokens",
+		{"--bucket tokens --action refund --cost 150 --no-flags", exitOK, "Account 1001 (session): refunded 150; 100 of 100 used in tokens",
 			"tokens  no         100          0          36s           1h\n"},
 		{"--bucket chats --bucket tokens --mode all", exitFailed, "refused by bucket tokens, free again in 36s",
 			"chats   yes         10         10           0s           0s\ntokens  no         100          0          36s           1h\n"},
@@ -52,9 +53,9 @@ func TestDecideShowsRefundsAndResets(t *testing.T) {
 			"trial   no           0          0        never            -\ntokens  no         100          0          36s           1h\n\ntrial: not enforced, so it refuses nothing\n"},
 		{"--bucket tokens --action reset", exitOK, "Account 1001 (session): reset done, which erased 100 in tokens",
 			"tokens  yes        100        100           0s           0s\n"},
-		{"--bucket tokens --action charge --cost 30", exitOK, "Account 1001 (session): charged 30; 30 of 100 used in tokens",
+		{"--bucket tokens --action charge --cost 30 --no-flags", exitOK, "Account 1001 (session): charged 30; 30 of 100 used in tokens",
 			"tokens  yes        100         70           0s          18m\n"},
-		{"--bucket tokens --action refund --cost 2,000", exitOK, "Account 1001 (session): refunded all that was used: 30 in tokens",
+		{"--bucket tokens --action refund --cost 2,000 --no-flags", exitOK, "Account 1001 (session): refunded all that was used: 30 in tokens",
 			"tokens  yes        100        100           0s           0s\n"},
 	} {
 		status, out, errors := command(strings.Fields("decide --account 1001 --http " + c.Nodes[0].Self().HTTP + " " + step.args)...)
@@ -66,6 +67,25 @@ func TestDecideShowsRefundsAndResets(t *testing.T) {
 		same(t, step.args, first, step.first)
 		same(t, step.args, buckets, step.buckets)
 	}
+}
+
+func TestDecideGuessesNoPlan(t *testing.T) {
+	t.Parallel()
+	c := withCustomers{T: t, Cluster: nodetest.Start(t, 1, nodetest.ParsePolicy(t, soldLimits), testclock.New())}
+	const ofAnn = "decide --bucket tokens --account ann "
+	c.run(ofAnn + "--cost 300 --flag PREMIUM")
+	for _, action := range []string{"refund", "charge"} {
+		status, _, errors := command(strings.Fields(ofAnn + "--cost 60 --action " + action + " --http " + c.Nodes[0].Self().HTTP)...)
+		same(t, "the status of a "+action, fmt.Sprint(status), fmt.Sprint(exitUsage))
+		_, advice, _ := strings.Cut(errors, "which weir does not know; ")
+		same(t, "the advice", advice, "give the flags or the limit that its requests bring, with --flag, --no-flags or --limit\n")
+	}
+	const refund, done = ofAnn + "--action refund ", "0 Account ann (session): refunded "
+	same(t, "with a plan", c.firstLine(refund+"--cost 60 --flag PREMIUM"), done+"60; 240 of 600 used in tokens")
+	same(t, "with a limit", c.firstLine(refund+"--cost 60 --limit tokens=600"), done+"60; 180 of 600 used in tokens")
+	same(t, "without a plan", c.firstLine(refund+"--cost 10 --no-flags"), done+"10; 20 of 100 used in tokens")
+	c.run("override set --account ann --flag PREMIUM")
+	same(t, "with an override", c.firstLine(refund+"--cost 60"), done+"60; 60 of 600 used in tokens")
 }
 
 func TestDecideExplainsDegradedAnswers(t *testing.T) {

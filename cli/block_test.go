@@ -70,6 +70,14 @@ func TestBlockOfAddressOrHash(t *testing.T) {
 		admin("unblock", "--caller", "0123456789abcdef", "--json")...)
 }
 
+func TestWhyDoesNotExceptHandlersFromTheBlockOfAnAddress(t *testing.T) {
+	t.Parallel()
+	c := startThree(t, bruteForce)
+	c.run("block --ip 203.0.113.7 --for 1h")
+	says := c.run("why --ip 203.0.113.7")
+	same(t, says, fmt.Sprint(strings.Contains(says, "is blocked"), strings.Contains(says, "handlers")), "true false")
+}
+
 func TestBlockSaysThatItCoversOnlySomeCredentials(t *testing.T) {
 	t.Parallel()
 	var changes atomic.Int64

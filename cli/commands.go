@@ -100,21 +100,17 @@ type policyCmd struct {
 	Init    initFlags   `cmd:"" help:"Print a short policy to start from."`
 	Check   checkFlags  `cmd:"" help:"Check a policy file and list its mistakes."`
 	Preview ask.Preview `cmd:"" help:"Show what a policy file would do to the customers of a running cluster."`
-	Show    showFlags   `cmd:"" help:"Print the policy that a node would load."`
+	Show    ask.Show    `cmd:"" help:"Print the policy that a node would load, or has in force."`
 }
 
 type initFlags struct{}
 
 type checkFlags struct {
-	File string `arg:"" help:"Policy file, or a file or directory for --envoy-config."`
+	File string `arg:"" help:"Policy file, folder of policies, or a file or directory for --envoy-config."`
 
 	RoundTrips bool `help:"Also list the round trips that each route waits for, and how to save one."`
 
 	openapi.Flags
-}
-
-type showFlags struct {
-	Policy string `help:"Policy file; the built-in one if not given." placeholder:"FILE"`
 }
 
 type secretCmd struct {

@@ -107,7 +107,7 @@ func TestWhyAppliesNewOverridesToRefusals(t *testing.T) {
 	c.DecideMany(5, `{"buckets":["user"],"caller":{"account":"ann@example.org","flags":["PRO"]}}`)
 	const limited = "1 Account ann@example.org is limited now: refused by bucket user, free again in 1d"
 	same(t, "refused", c.firstLine(why), limited)
-	c.run("override set --account ann@example.org --extra user=1")
+	c.run("override set --account ann@example.org --extra user=1 --until never")
 	same(t, "an extra", c.firstLine(why), "0 Account ann@example.org is not limited now. It was last refused at 00:00:00 UTC by bucket user")
 	c.run("override remove --account ann@example.org")
 	same(t, "removed", c.firstLine(why), limited)
@@ -158,7 +158,7 @@ func TestAssumedLimitsMentionReportOnlyWhereItHelps(t *testing.T) {
 		{"fixed: 1h", "why --account ann", assumedFigures + "\n"},
 		{"period: day", "why --account ann", assumedNote},
 		{"window: 1m", "override set --account ann --extra user=1", assumedFigures + "\n"},
-		{"period: day", "override set --account ann --extra user=1", assumedNote},
+		{"period: day", "override set --account ann --extra user=1 --until never", assumedNote},
 	} {
 		rules := nodetest.ParsePolicy(t, "version: 1\nbuckets: {user: {limit: 3, "+tt.fields+"}}\nroutes: {'*': [user]}")
 		c := withCustomers{T: t, Cluster: nodetest.Start(t, 1, rules, testclock.New())}

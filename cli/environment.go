@@ -134,6 +134,19 @@ func raiseDefaultTimeout(ctx *kong.Context) {
 	}
 }
 
+// chooseShownPolicy lets weir policy show ask a node if its arguments name one.
+func chooseShownPolicy(ctx *kong.Context) error {
+	show, isShow := ctx.Selected().Target.Addr().Interface().(*ask.Show)
+	if _, from := findFlag(ctx, "admin"); !isShow || from != fromArguments {
+		return nil
+	}
+	if _, from := findFlag(ctx, "policy"); from == fromArguments {
+		return errors.New("give either --policy for a file, or --admin for the policy of a running node")
+	}
+	show.AsksNode = true
+	return nil
+}
+
 // findFlag returns a flag of the selected command, or nil, and the source of its value.
 func findFlag(ctx *kong.Context, name string) (*kong.Flag, source) {
 	flags := ctx.Selected().Flags

@@ -43,11 +43,11 @@ type serveFlags struct {
 
 	Primary string `help:"Node that holds all counts while it is active; the same on every node." placeholder:"NAME" group:"Cluster:"`
 
-	Policy      string `help:"Policy file; weir policy init prints an example. Default: the built-in limits of a chat API." placeholder:"FILE" group:"Policy and buckets:"`
+	Policy      string `help:"Policy file, or a folder with one for each application; weir policy init prints an example. Default: the built-in limits of a chat API." placeholder:"FILE" group:"Policy and buckets:"`
 	ForwardAuth bool   `help:"Serve /v1/forward-auth for proxies such as nginx, Caddy and Traefik; needs --policy." group:"Policy and buckets:"`
 	MaxBuckets  int64  `help:"Maximum number of counts, including replicas; beyond it, the policy's on_full decides. Default: what fits into half of the memory." placeholder:"N" group:"Policy and buckets:"`
 	Snapshot    string `help:"File that keeps counts and overrides over a restart; saved regularly and at shutdown." placeholder:"FILE" group:"Policy and buckets:"`
-	InMemory    bool   `help:"Allow overrides, and quotas of a day or more, without --snapshot. A stop of all nodes loses them." group:"Policy and buckets:"`
+	InMemory    bool   `help:"Allow overrides, and limits of a day or more, without --snapshot. A stop of all nodes loses them." group:"Policy and buckets:"`
 
 	ForwardAuthNoToken bool `help:"Answer /v1/forward-auth without a token, although there is a --tokens-file." group:"Policy and buckets:"`
 
@@ -110,6 +110,9 @@ func parseFlags(args []string, stdout io.Writer) (command any, line *commandLine
 	}
 	trimLists(ctx)
 	command = ctx.Selected().Target.Addr().Interface()
+	if err := refuseRepeatedPolicy(ctx, command); err != nil {
+		return nil, nil, err
+	}
 	if _, isProxy := command.(*proxyFlags); isProxy { // it reads no variables
 		return command, line, nil
 	}
@@ -118,6 +121,9 @@ func parseFlags(args []string, stdout io.Writer) (command any, line *commandLine
 	}
 	settleAlternatives(ctx)
 	raiseDefaultTimeout(ctx)
+	if err := chooseShownPolicy(ctx); err != nil {
+		return nil, nil, err
+	}
 	line.emptyAccount = listsAllByEmptyAccount(ctx, command)
 	return command, line, nil
 }
@@ -180,9 +186,12 @@ func (f *serveFlags) config(stderr io.Writer) (daemon.Config, error) {
 
 		ForwardAuthNoToken: f.ForwardAuthNoToken,
 		ShowAccounts:       f.ShowAccounts,
-		LacksStorage:       f.Snapshot == "" && !f.InMemory,
+		LacksStorage:       f.lacksStorage(),
 	}, nil
 }
+
+// lacksStorage reports whether the operator has neither given a snapshot, nor accepted that a stop loses all counts.
+func (f *serveFlags) lacksStorage() bool { return f.Snapshot == "" && !f.InMemory }
 
 // listener is an address with the flag that protects it from strangers.
 type listener struct{ flag, address, protection, file string }

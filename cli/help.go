@@ -62,7 +62,7 @@ func (*commandLine) Help() string {
 
 	# Show what a caller has left, give units back, or restore the whole limit
 	weir decide --action peek --path /orgs/acme/search --account 1001
-	weir decide --action refund --path /orgs/acme/search --account 1001
+	weir decide --action refund --path /orgs/acme/search --account 1001 --flag PRO
 	weir decide --action reset --bucket user --account 1001`
 }
 
@@ -108,7 +108,7 @@ Examples:
 
 	# Run behind nginx, and ask a cluster
 	weir proxy --nodes 10.0.0.1:8080,10.0.0.2:8080 --when-away 100/1m \
-	    --to http://127.0.0.1:3000 --trusted-hops 1
+	    --closed 'POST /login' --to http://127.0.0.1:3000 --trusted-hops 1
 
 Notes:
 
@@ -127,10 +127,13 @@ A socket from systemd (LISTEN_FDS) takes the place of --listen. No variable sets
 func (*checkFlags) Help() string {
 	return `It needs no node, so it can run before you deploy a policy.
 
-Example:
+Examples:
 
 	# Check a policy
 	weir policy check limits.yaml
+
+	# Check the files of several applications together
+	weir policy check policies/
 
 Notes:
 
@@ -139,16 +142,6 @@ Exit status: 0 if the policy is valid, even with warnings; 1 if a route matches 
 --round-trips assumes that the client calls the node of the route's first bucket, as weir's clients do. Add one round trip for a load balancer or a proxy, for a caller that is new to the client, for requests that share a call, and for a customer's first request of a period.
 
 --openapi lists a route as "Not examined" if it matches only with, or only without, the prefix of the document's servers; if it matches only some values of a parameter; or if its operations are in another file, at a URL, or in an extension of AWS or Azure. A parameter is one segment, unless the document says otherwise. With FastAPI's root_path, give --base-path /.`
-}
-
-// Help implements kong.HelpProvider.
-func (*showFlags) Help() string {
-	return `Without --policy it prints the built-in policy, which has the limits of a chat API. To write your own, start from weir policy init.
-
-Example:
-
-	# Print a policy file as a node reads it
-	weir policy show --policy limits.yaml`
 }
 
 // Help implements kong.HelpProvider.

@@ -31,7 +31,7 @@ func (c withCustomers) order() string {
 func TestEditedExportKeepsTheOrderOfOverrides(t *testing.T) {
 	t.Parallel()
 	c := startOne(t, twoPlans)
-	c.setInTurn("--name plan --flag PRO --by billing", "--name gift --extra monthly=1 --by sam", "--name downgrade --no-flags --by sam")
+	c.setInTurn("--name plan --flag PRO --by billing", "--name gift --extra monthly=1 --until never --by sam", "--name downgrade --no-flags --by sam")
 	renamed := strings.Replace(strings.TrimPrefix(c.run("override list --csv"), "0 "), "PRO", "GOLD", 1)
 	same(t, "the dry run", c.importCSV(renamed, "--dry-run"),
 		`0 The file is valid. Overrides that would be added: 0, changed: 2, unchanged: 1
@@ -72,7 +72,7 @@ func TestUnchangedRowOvertakesNoRowThatAnOperatorHoldsBack(t *testing.T) {
 func TestImportNamesStoredOverridesThatOutlastTheirRows(t *testing.T) {
 	t.Parallel()
 	c := startOne(t, twoPlans)
-	c.setInTurn("--name plan --flag PRO", "--name gift --extra monthly=1")
+	c.setInTurn("--name plan --flag PRO", "--name gift --extra monthly=1 --until never")
 	const goesOn = `Line 2 has ended, but the stored override "plan" of org=acme goes on; ` +
 		"to end it: weir override remove --param org=acme --name plan\n"
 	for _, others := range []int{1, 1000} { // it looks up each customer, or reads the whole list

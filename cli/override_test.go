@@ -79,7 +79,7 @@ org=acme  launch  monthly +10000            2026-01-04 00:00 UTC  anna (unverifi
 	const left = `CUSTOMER  NAME  CHANGES                   UNTIL                 BY                 SET                   REASON
 org=acme  -     no plan, zone Asia/Tokyo  2027-01-03 15:00 UTC  anna (unverified)  2026-01-01 00:00 UTC
 `
-	same(t, "a gift without a name", c.run("override set --param org=acme --extra monthly=10,000"),
+	same(t, "a gift without a name", c.run("override set --param org=acme --extra monthly=10,000 --until never"),
 		"2 weir: NODE: HTTP 400: name: this would replace the override without a name (plan PRO, billing day 15); "+
 			"to add to that, give this one a name; to replace it, remove it first; see --name, and weir override remove\n")
 	c.run("override remove --param org=acme")
@@ -217,7 +217,7 @@ func TestOnlyAnExtraThatOutlastsItsPeriodIsGrantedInEach(t *testing.T) {
 		"org=acme --until period-end": "monthly +7",
 		"org=acme --until 2026-01-20": "monthly +7",
 		"org=acme --until 2026-02-02": "monthly +7 in each period",
-		"org=acme":                    "monthly +7 in each period",
+		"org=acme --until never":      "monthly +7 in each period",
 		"org=late --until period-end": "monthly +7",
 		"org=late --until 2026-01-20": "monthly +7 in each period",
 	} {
@@ -234,7 +234,7 @@ func TestOverrideOfAModelSaysHowManyItLocksOut(t *testing.T) {
 	t.Parallel()
 	const rules = "version: 1\nbuckets: {tokens: {limit: 1, period: month, key: [params.org, params.model], report: true}}\n"
 	c := withCustomers{T: t, Cluster: nodetest.Start(t, 1, nodetest.ParsePolicy(t, rules), testclock.New())}
-	c.run("override set --param model=large --name launch --extra tokens=5")
+	c.run("override set --param model=large --name launch --extra tokens=5 --until never")
 	for _, org := range []string{"a", "b", "c"} {
 		c.Decide(`{"buckets":["tokens"],"params":{"model":"large","org":"` + org + `"}}`)
 	}
@@ -278,4 +278,26 @@ func TestOverrideSaysThatItCannotSeeTheRunningPeriods(t *testing.T) {
 	same(t, "a billing day with report", linesWith(c.run(day), "In seats"),
 		"In seats, billing day 15 applies at once; the period ends at 2026-01-15 00:00 UTC\n")
 	same(t, "a top-up with report", linesWith(c.run(topUp), "warning"), "")
+}
+
+func TestExtraInAPeriodNeedsAnEnd(t *testing.T) {
+	t.Parallel()
+	const rules = `version: 1
+buckets:
+  tokens: {limit: 9, period: month, key: [params.org, params.model], report: true}
+  daily:  {limit: 9, period: day, key: [params.org]}
+  user:   {limit: 9, window: 1m}`
+	c := withCustomers{T: t, Cluster: nodetest.Start(t, 1, nodetest.ParsePolicy(t, rules), testclock.New())}
+	const asks = "2 weir: --extra: %s would get the extra again in each period; " +
+		"add --until period-end for a single top-up, or --for, or --until with a time or never\n"
+	same(t, "a day", c.run("override set --param org=acme --extra daily=5"), fmt.Sprintf(asks, "daily"))
+	same(t, "a part of the key", c.run("override set --param model=large --extra tokens=5"), fmt.Sprintf(asks, "tokens"))
+	same(t, "two ends", c.run("override set --param org=acme --extra daily=5 --for 1d --until never"),
+		"2 weir: --until never contradicts --for; give only one of them\n")
+	same(t, "what is stored", linesWith(c.run("override list"), "+5"), "")
+	for _, args := range []string{"--param org=acme --extra daily=5 --until Never", "--account ann --extra user=5"} {
+		same(t, args, c.run("override set " + args)[:2], "0 ")
+	}
+	c.run("override set --param org=beta --name top-up --extra daily=5 --until period-end")
+	same(t, "the same top-up again", c.run("override set --param org=beta --name top-up --extra daily=5"), fmt.Sprintf(asks, "daily"))
 }

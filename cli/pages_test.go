@@ -158,7 +158,9 @@ func readFromEnvironment(t *testing.T, command []string, flag *kong.Flag) {
 func knownFlags(t *testing.T) map[string]bool {
 	t.Helper()
 	var help bytes.Buffer
-	for _, command := range []string{"serve", "proxy", "decide", "purge", "replay", "probe", "override import", "override list", "policy check"} {
+	for _, command := range []string{
+		"serve", "proxy", "decide", "purge", "replay", "probe", "override set", "override import", "override list", "policy check",
+	} {
 		if _, _, err := parseFlags(append(strings.Fields(command), "--help"), &help); err != nil {
 			t.Fatal(err)
 		}
@@ -210,7 +212,11 @@ func TestExamplesOfHelpWork(t *testing.T) {
 	if err := os.WriteFile(limits, []byte(policy), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	c := nodetest.Start(t, 1, nodetest.ParsePolicy(t, policy), nil, func(c *daemon.Config) { c.PolicyFile = limits })
+	folder := writeFolder(t, map[string]string{"default.yaml": policy, "shop.yaml": "version: 1\n", "blog.yaml": ""})
+	if err := os.Symlink(folder, filepath.Join(dir, "policies")); err != nil {
+		t.Fatal(err)
+	}
+	c := nodetest.Start(t, 1, loadFolder(t, folder), nil, func(c *daemon.Config) { c.PolicyFile = folder })
 	if err := os.Symlink(nodetest.Program(t), filepath.Join(dir, "weir")); err != nil {
 		t.Fatal(err)
 	}

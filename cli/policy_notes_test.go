@@ -23,7 +23,8 @@ func TestCheckNotesQuotasThatStrangersCanSpend(t *testing.T) {
 		"window: 1m, key: [params.org]":                    false,
 	} {
 		var out strings.Builder
-		noteOpenQuotas(&out, "p.yaml", nodetest.ParsePolicy(t, "version: 1\nbuckets: {b: {limit: 9, "+fields+"}}\nroutes: {'GET /:org': [b]}"))
+		p := nodetest.ParsePolicy(t, "version: 1\nbuckets: {b: {limit: 9, "+fields+"}}\nroutes: {'GET /:org': [b]}")
+		noteOpenQuotas(&out, "p.yaml", &p.Namespace)
 		if got := strings.HasPrefix(out.String(), `p.yaml: note: a stranger can spend a customer's quota in "b"`); got != want {
 			t.Errorf("%s: got %q, want a note: %v", fields, out.String(), want)
 		}
@@ -33,7 +34,8 @@ func TestCheckNotesQuotasThatStrangersCanSpend(t *testing.T) {
 func TestCheckNotesStatusesThatFailuresCanHave(t *testing.T) {
 	for statuses, want := range map[string]bool{"302": true, "[2xx, 500]": true, "[4xx, 5xx]": false, "[Handler]": false} {
 		var out strings.Builder
-		noteRefundedSuccesses(&out, "p.yaml", nodetest.ParsePolicy(t, "version: 1\nbuckets: {b: {limit: 9, window: 1m, refund_on: "+statuses+"}}"))
+		p := nodetest.ParsePolicy(t, "version: 1\nbuckets: {b: {limit: 9, window: 1m, refund_on: "+statuses+"}}")
+		noteRefundedSuccesses(&out, "p.yaml", &p.Namespace)
 		if got := strings.Contains(out.String(), "write refund_on: [handler]"); got != want {
 			t.Errorf("%s: got %q, want a note: %v", statuses, out.String(), want)
 		}
@@ -91,7 +93,7 @@ routes: {GET /a: [minute, second], GET /b: [minute, second]}
 		{"[minute,", "[{minute: 0},", ""},
 	} {
 		var out strings.Builder
-		noteOrder(&out, "p.yaml", nodetest.ParsePolicy(t, strings.ReplaceAll(rules, tt.old, tt.new)))
+		noteOrder(&out, "p.yaml", &nodetest.ParsePolicy(t, strings.ReplaceAll(rules, tt.old, tt.new)).Namespace)
 		same(t, tt.new, out.String(), tt.want)
 	}
 }
@@ -114,7 +116,8 @@ func TestCheckNotesKeysThatCountSmallerNetworksThanItSeems(t *testing.T) {
 		bucket("[anonymous, params.id]"): "",
 	} {
 		var out strings.Builder
-		noteAddressKeys(&out, "p.yaml", nodetest.ParsePolicy(t, "version: 1\n"+rules))
+		p := nodetest.ParsePolicy(t, "version: 1\n"+rules)
+		noteAddressKeys(&out, "p.yaml", &p.Namespace, p.ClientIP.IPv6Prefix)
 		if got := out.String(); !strings.Contains(got, want) || (got == "") != (want == "") {
 			t.Errorf("%s\n got %q\nwant %q", rules, got, want)
 		}

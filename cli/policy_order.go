@@ -5,23 +5,24 @@ import (
 	"io"
 	"slices"
 
-	"weir/limiter/customers/preview"
 	"weir/policy"
 )
 
 // noteOrder prints a line for each pair of buckets in which the refusals of the second use up the first. Some policies
 // want refused requests to count, so [file.Parse] does not warn of it.
-func noteOrder(w io.Writer, path string, p *policy.Policy) {
-	if p.TakeAll {
+func noteOrder(w io.Writer, path string, ns *policy.Namespace) {
+	if ns.TakeAll {
 		return
 	}
 	noted := map[[2]*policy.Bucket]bool{}
-	for _, route := range preview.RoutesOf(p) {
+	for _, route := range ns.AllRoutes() {
 		buckets := spendingBuckets(route)
-		if p.SparesQuota(buckets) {
-			continue
+		ns.ReorderSpared(buckets)
+		inOrder := buckets
+		if leading, spares := ns.Spares(buckets); spares {
+			inOrder = buckets[:leading]
 		}
-		for i, first := range buckets {
+		for i, first := range inOrder {
 			for _, second := range buckets[i+1:] {
 				pair := [2]*policy.Bucket{first, second}
 				if noted[pair] || !isUsedUpBy(first, second) {
@@ -29,7 +30,7 @@ func noteOrder(w io.Writer, path string, p *policy.Policy) {
 				}
 				noted[pair] = true
 				fmt.Fprintf(w, "%s: note: requests that %q refuses still spend %q, as on %q; list %[2]q first, or write mode: all\n",
-					path, second.Name, first.Name, route.Name)
+					path, second.LocalName(), first.LocalName(), route.Name)
 			}
 		}
 	}
@@ -38,7 +39,7 @@ func noteOrder(w io.Writer, path string, p *policy.Policy) {
 // spendingBuckets returns the enforced buckets in which a route's requests spend units, in their order.
 func spendingBuckets(route *policy.Route) (buckets []*policy.Bucket) {
 	for _, listed := range route.Buckets {
-		cost, hasCost := route.Costs[listed.Bucket.Name]
+		cost, hasCost := route.CostIn(listed.Bucket)
 		isFree := hasCost && cost == 0
 		if !isFree && !listed.Bucket.Shadow {
 			buckets = append(buckets, listed.Bucket)

@@ -56,3 +56,28 @@ func TestPreviewListsABanInABucketWithTwoParts(t *testing.T) {
 }
 
 const seatRules = "version: 1\nbuckets: {seats: {limit: 2, period: month, key: [params.org, caller]%s}}\n"
+
+func TestPreviewSaysThatARouteLeavesAReportedQuota(t *testing.T) {
+	t.Parallel()
+	const rules = `version: 1
+buckets:
+  monthly: {limit: 50, period: month, counts: cost, key: [params.org], report: true}
+  burst: {limit: 9, window: 1s, key: [params.org]}
+routes:
+  GET /orgs/:org/*: [burst, monthly]
+  "*": []
+`
+	const harmless, lacks = "0 No customer would be locked out\n", ", so weir usage will lack its requests\n"
+	const leaves = ": it no longer counts in monthly" + lacks
+	c := startOne(t, rules)
+	edit := func(old, new string) string {
+		return c.run("policy preview", writeTemp(t, strings.Replace(rules, old, new, 1)))
+	}
+	same(t, "off its route", edit(", monthly]", "]"), harmless+"\nwarning: GET /orgs/:org/*"+leaves)
+	same(t, "for free", edit("monthly]", "{monthly: 0}]"), harmless+"\nwarning: GET /orgs/:org/*: its cost in monthly falls to 0"+lacks)
+	same(t, "a new route", edit("routes:", "routes:\n  GET /orgs/:org/a: [burst]"), harmless+"\nwarning: GET /orgs/:org/a"+leaves)
+	same(t, "a new free route", edit("routes:", "routes:\n  GET /orgs/:org/a: []"), harmless+"\nwarning: GET /orgs/:org/a"+leaves)
+	same(t, "no route", linesWith(edit("  GET /orgs/:org/*: [burst, monthly]\n", ""), "warning"), "warning: GET /orgs/:org/*"+leaves)
+	same(t, "a bucket without report", edit("burst, ", ""), harmless)
+	same(t, "a free route elsewhere", edit("routes:", "routes:\n  GET /health: []"), harmless)
+}

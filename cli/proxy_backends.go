@@ -45,6 +45,11 @@ func (f *proxyFlags) openNode(running context.Context, c proxy.Config, out outpu
 			"fields", strings.Join(fields, ", "))
 	}
 	flags := serveFlags{Admin: f.adminAddress()}
+	reads := &engine.Proxy{
+		HashesKeys:    c.Headers["key"] != "",
+		SendsPlans:    c.Headers["flags"]+c.Headers["scopes"] != "",
+		SendsAccounts: c.Headers["account"] != "",
+	}
 	config := daemon.Config{
 		Config: node.Config{
 			Cluster: overview.ProxyLabel,
@@ -55,7 +60,7 @@ func (f *proxyFlags) openNode(running context.Context, c proxy.Config, out outpu
 		DroppedLogLines: out.stderr.Dropped,
 		Metrics:         c.Metrics.Collectors(),
 		ShowAccounts:    f.ShowAccounts,
-		Proxy:           &engine.Proxy{HashesKeys: c.Headers["key"] != "", SendsPlans: c.Headers["flags"]+c.Headers["scopes"] != ""},
+		Proxy:           reads,
 		CheckPolicy:     requireFallback,
 		LacksStorage:    f.Snapshot == "" && !f.InMemory,
 	}

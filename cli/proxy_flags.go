@@ -28,12 +28,13 @@ type proxyFlags struct {
 
 	Policy   string `help:"Policy file of a node inside this process." placeholder:"FILE" env:"-" group:"With a node of its own:"`
 	Snapshot string `help:"File that keeps counts and overrides over a restart." placeholder:"FILE" env:"-" group:"With a node of its own:"`
-	InMemory bool   `help:"Allow overrides, and quotas of a day or more, without --snapshot. A restart loses them." env:"-" group:"With a node of its own:"`
+	InMemory bool   `help:"Allow overrides, and limits of a day or more, without --snapshot. A restart loses them." env:"-" group:"With a node of its own:"`
 
 	ShowAccounts bool `help:"Show account IDs in weir top, weir why and the status page." env:"-" group:"With a node of its own:"`
 
 	Nodes     []string `help:"API addresses of some nodes, as HOST:PORT or URL." placeholder:"ADDRESS" env:"-" group:"With a cluster:"`
 	WhenAway  string   `help:"While no node answers: open, closed, or a limit for each caller such as 100/1m. Required." placeholder:"RULE" env:"-" group:"With a cluster:"`
+	Closed    []string `help:"A route that gets 503 while no node answers, such as 'POST /login'. Repeatable." sep:"none" placeholder:"ROUTE" env:"-" group:"With a cluster:"`
 	TokenFile string   `help:"File with a token of the role decide, or the tokens file of a node." placeholder:"FILE" env:"-" group:"With a cluster:"`
 	CA        string   `name:"ca" help:"CA certificates of the nodes, PEM; turns on TLS." placeholder:"FILE" env:"-" group:"With a cluster:"`
 
@@ -94,12 +95,16 @@ func (f *proxyFlags) checkSource() error {
 		return errors.New("give either --policy FILE for a node inside this process, or --nodes with the addresses of a cluster")
 	case hasNode && f.WhenAway+f.TokenFile+f.CA != "":
 		return errors.New("--when-away, --token-file and --ca are for --nodes; leave them out with --policy")
+	case hasNode && f.Closed != nil:
+		return errors.New("--closed is for --nodes; leave it out with --policy")
 	case hasCluster && f.Snapshot != "":
 		return errors.New("--snapshot: with --nodes, the cluster keeps the counts; give the flag to its nodes")
 	case hasCluster && f.InMemory:
 		return errors.New("--in-memory: with --nodes, the cluster keeps the counts; give the flag to its nodes")
 	case hasCluster && f.ShowAccounts:
 		return errors.New("--show-accounts: with --nodes, the cluster knows the accounts; give the flag to its nodes")
+	case isDirectory(f.Policy):
+		return fmt.Errorf("--policy: %s is a folder; %s", f.Policy, proxyOfOne)
 	case isDirectory(f.Snapshot):
 		return fmt.Errorf("--snapshot: %s is a directory; name a file in it", f.Snapshot)
 	}

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -22,7 +23,7 @@ import (
 
 const proxyPolicy = `version: 1
 buckets:
-  pages: {limit: 3, window: 365d}
+  pages: {limit: 3, window: 23h}
   slots: {limit: 1, hold: 1h}
 routes: {GET /slow: [slots], "*": [pages]}
 `
@@ -148,7 +149,7 @@ func TestProxyRefusesMistakesAtItsStart(t *testing.T) {
 		"BASE OWN --header key=A --basic a+)|(b+":                "--basic: error parsing regexp",
 		"BASE OWN --header key=A --header key=B":                 "key has two headers",
 		"BASE OWN --header key=A --header params.key=B":          "give one of them",
-		"BASE OWN --header params.site=host":                     "many spellings",
+		"BASE OWN --header key=host":                             "only a param can come from Host",
 		"BASE --policy PARTIAL":                                  `add "*" to its routes`,
 		"BASE --policy BROKEN":                                   "did you mean buckets?",
 		"BASE --policy DIR/missing":                              "no such file",
@@ -157,6 +158,9 @@ func TestProxyRefusesMistakesAtItsStart(t *testing.T) {
 		"BASE --nodes 127.0.0.1:1 --when-away 9000000/1s":        "--when-away allows more than a million",
 		"BASE --nodes node-1 --when-away open":                   `--nodes: "node-1" is not HOST:PORT`,
 		"BASE --nodes LACKING --when-away open":                  `add "*" to its routes`,
+		"BASE OWN --closed /login":                               "--closed is for --nodes",
+		"BASE PLAIN --closed /login":                             "--closed: ",
+		"BASE PLAIN --closed *":                                  "--closed: write one route",
 		"BASE PLAIN --snapshot DIR/state":                        "give the flag to its nodes",
 		"BASE PLAIN --admin BUSY":                                "is in use by another process",
 		"BASE PLAIN":                                             "give --token-file with a token of the role decide",
@@ -214,6 +218,47 @@ func TestProxyObeysWhenAway(t *testing.T) {
 	}
 }
 
+func TestProxyFailsClosedOnItsClosedRoutes(t *testing.T) {
+	t.Parallel()
+	p := startProxy(t, nil, startApplication(t, emptyPage),
+		"--nodes", "127.0.0.1:1", "--when-away", "3/24h", "--closed", "GET /login", "--closed", "GET /users/:id/key")
+	for _, path := range []string{"/login", "/Login/", "/api/v2/login", "/shop/login", "/a/..%2Flogin", "/login.json", "/users/7/key"} {
+		same(t, path, p.statuses(4, path), "503 503 503 503")
+	}
+	same(t, "another route, with its whole fallback limit", p.statuses(4, "/login/help"), "200 200 200 429")
+}
+
+func TestProxyRefusesAClosedRouteThatTheNodesLack(t *testing.T) {
+	t.Parallel()
+	const rules = `version: 1
+buckets: {b: {limit: 1, window: 1h, key: [params.org]}}
+routes: {"GET /users/:id/key": [], GET /login: [], "GET /admin/*": [], "*": [b]}`
+	flags := []string{"--nodes", nodetest.Start(t, 1, nodetest.ParsePolicy(t, rules), nil).Next(), "--when-away", "open", "--header", "params.org=Org"}
+	for route, counted := range map[string]string{"GET /logni": "*", "GET /admin/login": "GET /admin/*"} {
+		want := fmt.Sprintf("weir: --closed: the policy of the nodes lacks the route %q, whose requests count as %q; "+
+			"write it as the policy does\n", route, counted)
+		base := strings.Fields("proxy --listen 127.0.0.1:0 --to http://127.0.0.1:1 --trusted-hops 0")
+		expect(t, exitUsage, "", want, slices.Concat(base, flags, []string{"--closed", route})...)
+	}
+	p := startProxy(t, nil, startApplication(t, emptyPage), append(flags, "--closed", "GET /login", "--closed", "GET /users/:id/key")...)
+	same(t, "while the nodes answer", p.statuses(2, "/login"), "200 200")
+}
+
+// If the proxy started its node or its admin port first, /readyz would pass before visitors can connect.
+func TestProxyListensBeforeAnythingElseStarts(t *testing.T) {
+	t.Parallel()
+	busy, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer busy.Close()
+	snapshot := filepath.Join(t.TempDir(), "state")
+	status, _, stderr := command("proxy", "--policy", writeLimits(t, proxyPolicy), "--snapshot", snapshot, "--listen", busy.Addr().String(),
+		"--admin", "127.0.0.1:0", "--to", "http://127.0.0.1:1", "--trusted-hops", "0")
+	stored, _ := filepath.Glob(snapshot + "*")
+	same(t, "the start", fmt.Sprint(status, strings.Contains(stderr, "is in use"), stored), "2 true []")
+}
+
 func TestProxyServesTheMetricsOfItsPage(t *testing.T) {
 	t.Parallel()
 	app := startApplication(t, emptyPage)
@@ -269,7 +314,7 @@ func TestProxysOwnNodeObeysOperatorsAndKeepsItsCounts(t *testing.T) {
 	}
 	same(t, "after a policy without a fallback", p.statuses(1, "/"), "429")
 
-	shadowed := strings.Replace(proxyPolicy, "365d", "365d, enforce: false", 1)
+	shadowed := strings.Replace(proxyPolicy, "23h", "23h, enforce: false", 1)
 	if err := os.Rename(writeLimits(t, shadowed), limits); err != nil {
 		t.Fatal(err)
 	}

@@ -43,7 +43,11 @@ func TestReplayCommand(t *testing.T) {
 		{sample, exitUsage, "given twice"},
 		{"starter.yaml", exitUsage, "starter.yaml has no readable line"},
 	} {
-		status, stdout, stderr := command(strings.Fields("replay --policy " + withGlobal + " " + tt.args + " " + sample)...)
+		args := tt.args
+		if !strings.HasPrefix(args, "--policy") {
+			args = "--policy " + withGlobal + " " + args
+		}
+		status, stdout, stderr := command(strings.Fields("replay " + args + " " + sample)...)
 		if status != tt.status || !strings.Contains(stdout+stderr, tt.says) {
 			t.Errorf("%s: status %d, want %d and %q in\n%s%s", tt.args, status, tt.status, tt.says, stdout, stderr)
 		}

@@ -101,8 +101,8 @@ func printReady(stdout io.Writer, format string, self ring.Member, envoy string)
 
 // explain replaces the field of node.Config in an error by its flag, with the file that it names.
 func (f *serveFlags) explain(err error) error {
-	var invalid *node.ConfigError
-	if !errors.As(err, &invalid) {
+	invalid, ok := errors.AsType[*node.ConfigError](err)
+	if !ok {
 		return err
 	}
 	flag, file := invalid.Field, ""

@@ -16,7 +16,7 @@ routes:
 
 # One more limit for each caller, over all limited routes.
 # It suits an API, but would refuse the images of a large page.
-# global: {limit: 50, window: 1s, effect: none}
+# global: {limit: 50, window: 1s}
 
 response:
   headers: always # X-RateLimit-* for every caller

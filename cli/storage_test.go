@@ -15,7 +15,7 @@ import (
 
 const (
 	storageRemedy = "; start weir with --snapshot FILE, or for a trial with --in-memory"
-	losesQuota    = `a stop would lose the counts of the quota "q"` + storageRemedy
+	losesQuota    = `a stop would lose the counts of "q", which last a day or more` + storageRemedy
 )
 
 func policyOfBucket(t *testing.T, fields string) string {
@@ -44,13 +44,13 @@ func TestLongQuotaNeedsStorageAtTheStart(t *testing.T) {
 	effort.Long(t)
 	t.Parallel()
 	const free = "127.0.0.1:0"
-	for _, fields := range []string{"period: month", "period: day", "fixed: 1d", "rolling: 24h"} {
+	for _, fields := range []string{"period: month", "period: day", "fixed: 1d", "rolling: 24h", "window: 30d", "window: 1m, block_for: 7d"} {
 		rules := policyOfBucket(t, fields)
 		expectRefusal(t, "--policy: "+losesQuota, "--policy", rules, "--http", free, "--admin", free, "--gossip", free, "--rpc", free)
 		expectRefusal(t, "--policy: "+losesQuota,
 			"proxy", "--policy", rules, "--listen", free, "--admin", free, "--to", "http://127.0.0.1:1", "--trusted-hops", "0")
 	}
-	for _, fields := range []string{"period: hour", "fixed: 23h", "rolling: 23h", "window: 30d"} {
+	for _, fields := range []string{"period: hour", "fixed: 23h", "rolling: 23h", "window: 23h", "hold: 1d"} {
 		open(t, atFreePorts, "--policy", policyOfBucket(t, fields))
 	}
 	open(t, atFreePorts)
@@ -76,6 +76,17 @@ func TestLongQuotaNeedsStorageAtAReload(t *testing.T) {
 		}
 		_, err := n.ReloadPolicy()
 		same(t, flag, fmt.Sprint(err, n.Limiter().Policy().Buckets[0].IsLongQuota()), want)
+	}
+}
+
+func TestPreviewRefusesALongQuotaThatTheNodeWouldRefuse(t *testing.T) {
+	effort.Long(t)
+	t.Parallel()
+	monthly := policyOfBucket(t, "period: month")
+	for flag, want := range map[string]string{"--in-memory=false": "2 true", "--in-memory": "1 false"} {
+		n, _ := open(t, atFreePorts, "--policy", policyOfBucket(t, "window: 1m"), flag)
+		status, _, stderr := command("policy", "preview", monthly, "--admin", n.Self().Admin)
+		same(t, flag, fmt.Sprint(status, " ", strings.Contains(stderr, "could neither load it nor start with it: "+losesQuota)), want)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"weir/httpfront/activity"
 	"weir/node/daemon"
+	"weir/policy"
 	"weir/tests/kit/nodetest"
 	"weir/tests/kit/testclock"
 )
@@ -43,6 +44,21 @@ HASH (address 2001:db8::1) 3
 HASH 2
 HASH (address 192.0.2.3) 1
 `)
+}
+
+func TestTopShowsABlockedAddressThatOnlyTriesOperations(t *testing.T) {
+	t.Parallel()
+	const rules = "version: 1\nallowances: {log_in: {failures: {kind: lockout, key: ip64, limit: 5, window: 15m}}}"
+	c := withCustomers{T: t, Cluster: nodetest.Start(t, 1, nodetest.ParsePolicy(t, rules), testclock.New())}
+	c.run("block --ip 192.0.2.1 --for 1h")
+	for range 3 {
+		guess := &policy.OperationRequest{Subject: policy.Subject{IP: "192.0.2.1"}}
+		if _, err := c.Nodes[0].Limiter().Operate(t.Context(), "log_in", guess); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c.Clock.Advance(activity.Step)
+	same(t, "the caller", strings.Join(strings.Fields(find(`\(address .*`, c.run("top"))), " "), "(address 192.0.2.1) 3")
 }
 
 func TestTopShowsHashesIfTheNodeExplainsNothing(t *testing.T) {
@@ -133,6 +149,23 @@ func TestOperatorSolvesIncidents(t *testing.T) {
 	same(t, "private data", regexp.MustCompile(`zoe|203\.0\.113`).FindString(log.String()+metrics), "")
 }
 
+func TestBusiestSaysThatMostCallsAreChecks(t *testing.T) {
+	t.Parallel()
+	c := withCustomers{t, nodetest.Start(t, 1, nodetest.ParsePolicy(t, incidentRules), testclock.New()), new(nodetest.Output)}
+	c.DecideMany(128, `{"route":"GET /a","caller":{"account":"1"}}`)
+	c.Clock.Advance(5 * time.Second)
+	same(t, "without checks", linesWith(c.run("top --busiest"), "Most calls"), "")
+	for range 4 {
+		c.Check(nodetest.Array(250, `{"checks":[{"key":"k","limit":1,"window":"1h"}]}`))
+	}
+	c.Clock.Advance(5 * time.Second)
+	same(t, "with checks", c.run("top --busiest"), `0 Most requests since 2026-01-01 00:00:00 UTC, on all nodes, estimated from a sample of 1 in 64
+Most calls are checks or the like, which this list does not examine: about 1,000 of 1,128. weir top --help says what it leaves out
+
+No caller stands out among the other calls
+`)
+}
+
 // squeezed replaces hashes, and the padding of tables.
 func squeezed(text string) string {
 	text = regexp.MustCompile(`[0-9a-f]{16}`).ReplaceAllString(text, "HASH")
@@ -141,18 +174,18 @@ func squeezed(text string) string {
 
 func (c withCustomers) findsTheBusiest() {
 	c.DecideMany(576, `{"route":"GET /a","caller":{"ip":"203.0.113.7"}}`)
-	c.DecideMany(192, `{"route":"GET /a","caller":{"ip":"203.0.113.8","account":"zoe\u001b"}}`) // at the other node
+	c.DecideMany(384, `{"route":"GET /a","caller":{"ip":"203.0.113.8","account":"zoe\u001b"}}`) // at the other node
 	c.Clock.Advance(5 * time.Second)
 	same(c.T, "the busiest", squeezed(c.run("top --busiest")), `0 Most requests since 2026-01-01 00:00:00 UTC, on all nodes, estimated from a sample of 1 in 64
 
 NETWORK REQUESTS SHARE WITHOUT ACCOUNT
-203.0.113.0/24 768 100.0% 576
+203.0.113.0/24 960 100.0% 576
 
 To refuse those without an account: weir block --ip NETWORK --for 1h
 
 CALLER REQUESTS SHARE
-HASH (address 203.0.113.7) 576 75.0%
-HASH (account zoe\u001b) 192 25.0%
+HASH (address 203.0.113.7) 576 60.0%
+HASH (account zoe\u001b) 384 40.0%
 `)
 }
 

@@ -19,6 +19,7 @@ type routeCost struct {
 	apart   [2]*policy.Bucket  // share a partition without being neighbours; may be nil
 	carries bool               // a further round reads the counts of other plans
 	all     bool               // the groups are taken in mode all
+	leading int                // so many groups are taken in order before that
 }
 
 // beginAlike begins the advice that puts many counts into one partition.
@@ -64,7 +65,8 @@ func costOf(p *policy.Policy, route *policy.Route) (slowest routeCost) {
 		}
 		if cost := costOfPlan(&plan); len(cost.groups) > len(slowest.groups) {
 			slowest = cost
-			slowest.all = p.TakeAll || p.SparesQuota(plan.Buckets)
+			_, spares := p.Spares(plan.Buckets)
+			slowest.all = p.TakeAll || spares
 		}
 	}
 	return slowest
@@ -94,7 +96,10 @@ func costOfPlan(plan *policy.Plan) (cost routeCost) {
 	latest := make(map[uint32]*policy.Bucket) // by partition
 	for i, b := range plan.Buckets {
 		partition := plan.Checks[i].Partition
-		if i == 0 || partition != plan.Checks[i-1].Partition {
+		if i == plan.Leading {
+			cost.leading = len(cost.groups)
+		}
+		if i == 0 || i == plan.Leading || partition != plan.Checks[i-1].Partition {
 			cost.groups = append(cost.groups, nil)
 			if earlier := latest[partition]; earlier != nil {
 				cost.apart = [2]*policy.Bucket{earlier, b}
@@ -113,8 +118,9 @@ func costOfPlan(plan *policy.Plan) (cost routeCost) {
 // roundTrips counts that of the client, which asks the owner of the first group.
 func (c routeCost) roundTrips() string {
 	least, most := max(len(c.groups), 1), max(len(c.groups), 1)
-	if c.all && len(c.groups) > 1 {
-		least, most = 2, 1+min(1+len(c.groups), txn.MaxRounds)
+	if together := len(c.groups) - c.leading; c.all && together > 1 {
+		least = max(c.leading, 1) + 1
+		most = max(c.leading, 1) + min(1+together, txn.MaxRounds)
 	}
 	if c.carries {
 		least++
@@ -145,7 +151,7 @@ func namesOf(buckets []*policy.Bucket) string {
 // advice returns an edit that joins two groups, or "" if there is no sensible one. It never divides a limit of addresses,
 // or the global one, because they guard against callers who choose their parameters.
 func (c routeCost) advice(routes []*policy.Route) string {
-	if c.all && len(c.groups) > 2 { // their groups share rounds
+	if c.all && len(c.groups) > 2 || c.leading > 0 { // the mode decides their rounds
 		return ""
 	}
 	if c.apart[0] != nil && !slices.ContainsFunc(c.apart[:], hasFixedPlace) {

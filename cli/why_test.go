@@ -188,7 +188,7 @@ LAST      TIMES  CREDENTIAL  ADDRESS      BUCKET                       ROUTE
 	}
 	c.Decide(guildEmojis)
 	expect(t, exitFailed, `Account 1001 (bot) is blocked by anna (unverified) until 01:01:00 UTC, reason "ticket 4711"
-A block does not cover limits inside handlers
+Only a block of an address covers limits inside handlers
 
 BLOCKED  UNTIL         BY                 REASON
 bot      01:01:00 UTC  anna (unverified)  ticket 4711

@@ -28,10 +28,10 @@ func (c *Cluster) HasBlocks() bool { return !c.blocks.IsEmpty() }
 
 // Block is one blocked caller.
 type Block struct {
-	Caller uint64 // its hash, never 0
-	Rest   time.Duration
-	Reason string // without the character 0
-	By     string // the operator; see [blocks.MaxNote]
+	Caller uint64        // Caller is the hash of the caller. It is never 0.
+	Rest   time.Duration // Rest is how long the block lasts from now on.
+	Reason string        // Reason must not contain the character 0.
+	By     string        // By names the operator. Reason, By and a byte between them have room for [blocks.MaxNote] bytes.
 }
 
 // Blocks returns all blocks.

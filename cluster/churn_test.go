@@ -74,8 +74,9 @@ func testChurn(t *testing.T, primary string) {
 	var slowest time.Duration
 	var before, after runtime.MemStats
 	var goroutines [2]int
-	var fullHeap uint64 // that the largest cluster would have had at the start
-	virtually(t, func(t *testing.T, w *world) {
+	var fullHeap uint64                    // that the largest cluster would have had at the start
+	ofOtherTests := runtime.NumGoroutine() // each parallel test has one while it waits for its turn
+	serially(t, func(t *testing.T, w *world) {
 		w.primary = primary
 		c := &churn{
 			world: w, rand: rand.New(rand.NewPCG(seed, 3)), rule: rule(t, churnLimit, leaky.MaxWindow),
@@ -90,7 +91,7 @@ func testChurn(t *testing.T, primary string) {
 				runtime.GC()
 				runtime.ReadMemStats(&before)
 				fullHeap = before.HeapAlloc / uint64(len(c.nodes)) * churnMax
-				goroutines[0] = runtime.NumGoroutine() / len(c.nodes)
+				goroutines[0] = (runtime.NumGoroutine() - ofOtherTests) / len(c.nodes)
 			}
 			kind := c.next()
 			c.play(kind)
@@ -101,7 +102,7 @@ func testChurn(t *testing.T, primary string) {
 		}
 		runtime.GC()
 		runtime.ReadMemStats(&after)
-		goroutines[1] = runtime.NumGoroutine() / len(c.nodes)
+		goroutines[1] = (runtime.NumGoroutine() - ofOtherTests) / len(c.nodes)
 		slowest = c.slowest
 	})
 	for _, kind := range churnKinds {

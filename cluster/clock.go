@@ -72,8 +72,8 @@ func (c *Cluster) readStamp(now int64, from rpc.Node, pong *rpc.Message) {
 	}
 }
 
-// postponeMeasures postpones the comparisons of clocks for a beat in which this node rests. So one is still due within
-// measureEvery of its next decision.
+// postponeMeasures postpones the comparisons of clocks for a beat in which this node rests. A comparison is still due within
+// measureEvery of the node's next decision.
 func (c *Cluster) postponeMeasures(now int64) {
 	for _, p := range c.members.Load().byName {
 		if p.measuredLately(now) {

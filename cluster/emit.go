@@ -10,7 +10,7 @@ import (
 // output collects the output of steps of the protocol, in memory that is used again.
 type output struct {
 	holder.Out
-	batch []rpc.Message
+	batch []rpc.Message // batch is the buffer in which emit gathers the messages for one peer.
 }
 
 var outputs = sync.Pool{New: func() any { return new(output) }}
@@ -22,8 +22,11 @@ func newOutput() *output { return outputs.Get().(*output) }
 type class uint8
 
 const (
-	heartbeatMessage class = iota // on the line for calls, where it waits if a call before it waits for a partition
-	awaitedMessage                // on that line too, see [holder.CallsAwait]
+	// heartbeatMessage goes on the line for calls. It is delayed there if a call before it waits for a partition.
+	heartbeatMessage class = iota
+	// awaitedMessage goes on the line for calls too, because no node decides while it is under way, see [holder.CallsAwait].
+	awaitedMessage
+	// otherMessage goes on the line for messages.
 	otherMessage
 )
 

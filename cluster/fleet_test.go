@@ -109,12 +109,12 @@ func (f *fleet) kill(names ...string) {
 	}
 }
 
-// orgs returns a count of each of 300 organisations, spread over the partitions.
+// orgs returns a count of each of 300 organisations, spread over the partitions. Like those of check, they are bills.
 func (f *fleet) orgs(kind leaky.Kind, limit int64) (checks []leaky.Check) {
 	for org := range uint64(300) {
 		checks = append(checks, leaky.Check{
 			Partition: uint32(org * 3 % ring.Partitions), Fingerprint: leaky.Derive(org<<8|1, uint64(kind)),
-			Rule: ruleOf(f.t, kind, limit, leaky.MaxWindow).EndingIn(time.Until(f.end)),
+			Rule: ruleOf(f.t, kind, limit, leaky.MaxWindow).EndingIn(time.Until(f.end)), Bill: kind.Traits().Counts,
 		})
 	}
 	return checks

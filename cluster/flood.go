@@ -33,17 +33,17 @@ var dropQuery = query.New("junk", query.JSON[drop](), query.Number)
 
 // drop asks all holders to drop disposable counters.
 type drop struct {
-	UpTo   int64  `json:"up_to"` // see holder.Partition.Disposable
-	Last   rank   `json:"last"`  // the last one to drop
-	Salt   uint64 `json:"salt"`  // for the lots
-	Purge  bool   `json:"purge"` // an operator has asked
-	DryRun bool   `json:"dry_run"`
+	UpTo   int64  `json:"up_to"`   // UpTo also makes counters with at most this many units disposable.
+	Last   rank   `json:"last"`    // Last is the rank of the last counter to drop.
+	Salt   uint64 `json:"salt"`    // Salt makes the lots of each drop different.
+	Purge  bool   `json:"purge"`   // Purge is true if an operator has asked. No estimates are kept then.
+	DryRun bool   `json:"dry_run"` // DryRun only counts the counters.
 }
 
 // rank orders disposable counters: the oldest first, so that a real customer has the most time for a second request, then by lot.
 type rank struct {
-	Age int64  `json:"age"` // nanoseconds
-	Lot uint64 `json:"lot"`
+	Age int64  `json:"age"` // Age is the counter's age in nanoseconds.
+	Lot uint64 `json:"lot"` // Lot is a salted hash of the counter's fingerprint, which breaks ties.
 }
 
 func (a rank) compare(b rank) int {
@@ -57,7 +57,7 @@ func (d *drop) rank(s holder.Suspect) rank {
 const (
 	dropShare       = 8    // one counter in this many is dropped at a time, but at most half of the disposable ones
 	leastDisposable = 32   // fewer disposable counters than the capacity divided by this are no flood, and stay
-	sampleSize      = 8192 // counters that are enough to estimate it
+	sampleSize      = 8192 // sampleSize is how many counters suffice to choose a drop.
 )
 
 // makeRoom has the cluster drop disposable counters whenever new ones crowd this node.
@@ -238,5 +238,7 @@ func (c *Cluster) answerDrop(_ context.Context, d drop) (int, error) {
 	return total, nil
 }
 
-// WrongShare returns about what share of new keys this node's estimates refuse, under the rule where that is highest.
-func (c *Cluster) WrongShare() float64 { return c.config.Room.WrongShare(c.clock()) }
+// EstimateErrors returns for about what share of new keys this node's estimates are far too high.
+func (c *Cluster) EstimateErrors() shard.EstimateErrors {
+	return c.config.Room.EstimateErrors(c.clock())
+}

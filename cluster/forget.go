@@ -7,7 +7,7 @@ import (
 	"weir/ring"
 )
 
-// forgetQuery has the name of a member. The answer is forgotten, or empty.
+// forgetQuery asks a node to forget the member that it names. The answer is the constant forgotten, or empty.
 var forgetQuery = query.New("forget", query.Text, query.Text)
 
 // Forget removes a failed or awaited member from the lists of all members, and reports whether any of them had

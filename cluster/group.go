@@ -18,13 +18,15 @@ import (
 type group struct {
 	checks  []leaky.Check
 	round   txn.Round
-	results []leaky.Result // as the deciding node returned them; empty until then
-	route   holder.Route   // what the last node has done with the group, or says to do next
+	results []leaky.Result // results has what the deciding node returned. It is empty until then.
+	route   holder.Route   // route is what the last node has done with the group, or says to do next.
 
-	// On a node that looks for the holder. While the group waits, its partition refers to it.
-	call   holder.Call
-	ready  chan holder.Route // receives the route of a group that has waited
-	copied chan struct{}     // closed when the replica knows of a refund; nil if it does already
+	// call is the group's state on a node that looks for the holder. While the group waits, its partition refers to call.
+	call holder.Call
+	// ready receives the route of a group that has waited. It is nil until the group waits.
+	ready chan holder.Route
+	// copied is closed when the replica knows of the group's refund. It is nil if the answer need not wait for that.
+	copied chan struct{}
 
 	// maybeApplied says that a node has failed after it may have applied a charge or a refund.
 	// A retry could apply it twice.
@@ -32,19 +34,19 @@ type group struct {
 	// maybeTaken says the same of a take. That is repeated, because the caller needs a decision.
 	maybeTaken bool
 
-	// On the first node.
-	reply  *txn.Reply // for the caller of Decide
+	// Only the first node uses the fields below.
+	reply  *txn.Reply // reply is where the caller of Decide finds the outcome.
 	path   holder.Path
-	latest Reason // why the last node has not decided the group
-	reason Reason // the first reason other than ReasonNoHolder
-	err    error  // behind reason, if a call has failed
+	latest Reason // latest says why the last node has not decided the group.
+	reason Reason // reason is the first reason other than ReasonNoHolder, or ReasonNoHolder if there was no other.
+	err    error  // err is the error that caused reason, or nil if no failed call did.
 }
 
 // receiver is a node that gets groups, with the history of these groups.
 type receiver struct {
 	node   rpc.Node
-	hop    uint8    // see rpc.DecideRequest
-	failed rpc.Node // the node that has failed before, if any
+	hop    uint8    // hop is the Hop of the rpc.DecideRequest. From 1 on, the node passes groups on instead of naming their holder.
+	failed rpc.Node // failed is the node that has failed these groups before, or zero.
 }
 
 // next returns the next node on the path.

@@ -45,8 +45,19 @@ type world struct {
 	beforeOpen func(*Cluster)
 }
 
-// virtually runs a test in virtual time.
+// parallelTests has the tests that have called Parallel. A test may run several worlds, and a second call would panic.
+var parallelTests sync.Map
+
+// virtually runs a test in virtual time, in parallel with other tests.
 func virtually(t *testing.T, test func(*testing.T, *world)) {
+	if _, isParallel := parallelTests.LoadOrStore(t, true); !isParallel {
+		t.Parallel()
+	}
+	serially(t, test)
+}
+
+// serially runs a test in virtual time while no other test runs. It is for tests that measure the whole process.
+func serially(t *testing.T, test func(*testing.T, *world)) {
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(lastProbe) }) // after all nodes have closed
 		n := fabric.New()
@@ -301,9 +312,9 @@ func rule(t *testing.T, limit int64, window time.Duration) leaky.Rule {
 	return r
 }
 
-// check returns a check for one unit.
+// check returns a check for one unit. A kind that counts is a bill, so that no false estimate enters its count.
 func check(partition uint32, fingerprint uint64, r leaky.Rule) leaky.Check {
-	return leaky.Check{Partition: partition, Fingerprint: fingerprint, Rule: r, Cost: 1}
+	return leaky.Check{Partition: partition, Fingerprint: fingerprint, Rule: r, Cost: 1, Bill: r.Traits().Counts}
 }
 
 // one returns a single group.

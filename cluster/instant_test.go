@@ -10,6 +10,7 @@ import (
 
 	"weir/cluster/internal/holder"
 	"weir/leaky"
+	"weir/tests/kit/leakytest"
 )
 
 // stallingNode is a single node on a stopped clock, whose calls can stall just after they have read it.
@@ -50,7 +51,7 @@ func (n *stallingNode) do(action leaky.Action, c leaky.Check) leaky.Result {
 // checksOfEveryKind returns checks for two units a minute, or for one if the kind allows no more.
 func checksOfEveryKind(t *testing.T) map[string]leaky.Check {
 	checks := make(map[string]leaky.Check)
-	for _, kind := range leaky.AllKinds() {
+	for _, kind := range leakytest.AllKinds() {
 		r, err := leaky.NewRule(kind.Kind, min(2, kind.MaxLimit), time.Minute)
 		if err != nil {
 			t.Fatal(err)

@@ -11,8 +11,11 @@ import (
 )
 
 const (
-	largeCounts = 100_000 // up to which the failure of a node holds no other partition up for half a second
-	largeFactor = 10      // times the average; if all partitions are large, another key would not help
+	// largeCounts is the partition size up to which a node's failure holds no other partition up for half a second.
+	largeCounts = 100_000
+	// largeFactor is how many times the average of the others a large partition must also exceed. If all partitions were
+	// large, another key would not help.
+	largeFactor = 10
 )
 
 const largeAdvice = "reorder the key, as in [caller, params.org], or divide the group. That costs a round trip, " +

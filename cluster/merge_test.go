@@ -68,7 +68,6 @@ func TestRefundsAndResetsOfEveryKindLast(t *testing.T) {
 			if name != "before a kill" {
 				effort.Repetition(t)
 			}
-			t.Parallel()
 			withFleet(t, 3, func(t *testing.T, f *fleet) {
 				kinds := []leaky.Kind{leaky.Period, leaky.Meter, leaky.Quota, leaky.Lockout}
 				for _, kind := range kinds {

@@ -46,7 +46,6 @@ func TestSweepOfNarrowLinks(t *testing.T) {
 	}
 	for _, c := range cells {
 		t.Run(c.String(), func(t *testing.T) {
-			t.Parallel()
 			quick := narrowCell{c.event, c.counts, 0, c.trip}.run(t)
 			narrow := c.run(t)
 			needed := time.Duration(8*quick.busiest) * time.Second / time.Duration(c.rate)

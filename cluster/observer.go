@@ -12,13 +12,13 @@ import (
 type condition uint8
 
 const (
-	answering      condition = iota
-	failed                   // it has died, or is cut off
-	gossipFails              // calls reach it, but gossip does not
-	slow                     // its answers come too late for calls
-	callsFail                // gossip reaches it, but calls fail
-	callsOut                 // its calls arrive, but none reaches it
-	suspectsItself           // only of this node: most others seem slow, so it may be the slow one
+	answering      condition = iota // answering means that nothing is wrong with the member.
+	failed                          // failed means that the member has died, or is cut off.
+	gossipFails                     // gossipFails means that calls reach the member, but gossip does not.
+	slow                            // slow means that the member's answers come too late for calls.
+	callsFail                       // callsFail means that gossip reaches the member, but calls fail.
+	callsOut                        // callsOut means that the member's calls arrive here, but none reaches it.
+	suspectsItself                  // suspectsItself applies only to this node. Most others seem slow, so it may be the slow one.
 )
 
 // trouble is a group of conditions. The log names a member once in each.
@@ -48,7 +48,7 @@ var stages = [...]struct {
 }
 
 const (
-	patience = 15 * time.Second
+	patience = 15 * time.Second // patience is the longest time that a condition must last before the log names the member.
 
 	// rollOut is how long policies may differ. Kubernetes takes up to a minute for a new file.
 	rollOut = 2 * time.Minute
@@ -66,15 +66,22 @@ type observer struct {
 	members  map[string]*observed
 }
 
-// observed is a member as the observer knows it.
+// observed is a member as the observer knows it. Its times are on the steady clock.
 type observed struct {
 	ring.Member
-	active   bool            // the log says so
-	trouble  trouble         // now
-	since    int64           // when that began
-	logged   trouble         // according to the last line
-	loggedAt [troubles]int64 // 0 for never
-	differs  int64           // since when it has another policy than this node; 0 if it has the same
+	// active is true once the observer has seen the member active.
+	active bool
+	// trouble is the member's present trouble.
+	trouble trouble
+	// since is when that trouble began.
+	since int64
+	// logged is the trouble that the last log line about the member named.
+	logged trouble
+	// loggedAt has the time at which each trouble was last logged, or 0 if it never was.
+	loggedAt [troubles]int64
+	// differs is when the member's policy began to differ from this node's. It is 0 if they are the same or the member is
+	// not active, and -1 once the difference is logged.
+	differs int64
 }
 
 // become notes the condition, and reports whether to log it.
@@ -131,9 +138,9 @@ func (c *Cluster) observe(now int64) {
 // contact is how this node reaches another member.
 type contact struct {
 	holder.Health
-	failed bool  // according to gossip
-	oneWay bool  // see oneway.go
-	err    error // of the latest call, if none has succeeded since
+	failed bool  // failed is true if gossip reports the member as failed.
+	oneWay bool  // oneWay is true if the member's calls arrive here, but this node cannot call it.
+	err    error // err is the error of the latest failed call to the member. It is nil again once a comparison of clocks succeeds.
 }
 
 func (c *Cluster) contact(now int64, m ring.Member, p *peer) contact {
@@ -165,7 +172,7 @@ func (c *contact) condition() condition {
 	return answering
 }
 
-// self logs when this node seems slow itself.
+// self logs when this node begins or ceases to seem slow itself.
 func (w *observer) self(now int64, o *observed, to condition) {
 	if !o.become(now, to) {
 		return

@@ -22,10 +22,14 @@ const (
 )
 
 const (
-	oneWayRound  = time.Second // even a resting peer gives both signs in this time
-	oneWayRounds = 3           // with signs of only one direction prove that the other is closed
-	quietRounds  = 5           // without any sign end the verdict
-	healedRounds = 2           // with answered heartbeats end this node's isolation; in the second it learns of take-overs
+	// oneWayRound is the length of a round. Even a resting peer gives signs of both directions in this time.
+	oneWayRound = time.Second
+	// oneWayRounds is how many rounds with signs of only one direction prove that the other is closed.
+	oneWayRounds = 3
+	// quietRounds is how many rounds without any sign end that verdict.
+	quietRounds = 5
+	// healedRounds is how many rounds with answered heartbeats end this node's isolation. In the second, it learns of takeovers.
+	healedRounds = 2
 )
 
 // note notes signs of life. The peer may be nil.
@@ -35,7 +39,8 @@ func (p *peer) note(signs uint32) {
 	}
 }
 
-// direction is the evidence that one direction is closed. It counts rounds, not time, so a pause of this node adds none.
+// direction is the evidence that one direction is closed. It counts rounds, not time, so a pause of this node adds none. missed
+// counts the rounds with signs of only the other direction, and quiet the latest rounds without any sign.
 type direction struct{ missed, quiet int }
 
 // after returns the evidence after a round with these signs, of which the wanted one shows that the direction is open.
@@ -64,15 +69,17 @@ const (
 
 // oneWay knows which members can only call out.
 type oneWay struct {
-	state atomic.Uint32            // an isolation
-	names atomic.Pointer[[]string] // see MemberStatus.OneWay
+	// state is this node's isolation, as of the last round.
+	state atomic.Uint32
+	// names has the members that can only call out, including this node if it is uncalled. It is nil before the first round.
+	names atomic.Pointer[[]string]
 
 	// Only the goroutine that ticks the partitions uses these.
-	roundAt int64
-	silent  int // rounds without any sign, beside active peers
-	healed  int // rounds with an answered heartbeat
-	toSelf  direction
-	toPeers map[rpc.Node]direction
+	roundAt int64                  // roundAt is when the present round began, on the steady clock.
+	silent  int                    // silent is the number of rounds in a row without any sign, although peers were active.
+	healed  int                    // healed is the number of rounds in a row with an answered heartbeat.
+	toSelf  direction              // toSelf is the evidence that no peer can call this node.
+	toPeers map[rpc.Node]direction // toPeers has the evidence that this node cannot call a peer, for the peers that have any.
 }
 
 func (w *oneWay) isolation() isolation { return isolation(w.state.Load()) }

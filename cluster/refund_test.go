@@ -297,3 +297,38 @@ func TestRefundOfBusyBucketIsQuick(t *testing.T) {
 		busy.Wait()
 	})
 }
+
+// A crash follows each answer at once, so it undoes exactly the actions that have not waited for the replica.
+func TestOnlyTheResetOfABriefQuotaDoesNotWaitForTheReplica(t *testing.T) {
+	for _, c := range []struct {
+		name       string
+		action     leaky.Action
+		kind       leaky.Kind
+		window     time.Duration
+		took       time.Duration
+		afterCrash string
+	}{
+		{"the reset of a brief quota", leaky.Reset, leaky.Quota, 10 * time.Second, 0, "+7 degraded"},
+		{"its refund", leaky.Refund, leaky.Quota, 10 * time.Second, 2 * hop, "+8 degraded"},
+		{"the reset of a longer quota", leaky.Reset, leaky.Quota, 11 * time.Second, 2 * hop, "+8 degraded"},
+		{"the reset of a brief lockout", leaky.Reset, leaky.Lockout, 10 * time.Second, 2 * hop, "+8 degraded"},
+		{"the reset of a brief bucket", leaky.Reset, leaky.Bucket, 10 * time.Second, 2 * hop, "+8 degraded"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			virtually(t, func(t *testing.T, w *world) {
+				nodes := w.together(three, "n1", "n2", "n3")
+				r, err := leaky.NewRule(c.kind, 9, c.window)
+				same(t, "the rule's error", err, nil)
+				unit := one(check(owned(t, three, "n2 n3"), 1, r))
+				same(t, "taken", show(nodes[0].Decide(t.Context(), unit, take)), "+8")
+				time.Sleep(70 * time.Millisecond)
+				began := time.Now()
+				same(t, "given back", show(nodes[1].Decide(t.Context(), unit, atHolder(c.action))), "+9")
+				same(t, "time of it", time.Since(began), c.took)
+				w.net.Crash(hostOf("n2"))
+				synctest.Wait()
+				same(t, "at the replica", show(nodes[0].Decide(t.Context(), unit, take)), c.afterCrash)
+			})
+		})
+	}
+}

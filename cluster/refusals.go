@@ -12,8 +12,8 @@ import (
 // has passed, except after a refund or the events listed at [Cluster.ForgetRefusals]. If another node causes
 // such an event, this cache may refuse a caller that the holder would admit, for at most cacheFor.
 type refusals struct {
-	version atomic.Uint64 // grows whenever refusals are forgotten
-	oldest  atomic.Uint64 // refusals of earlier versions are invalid
+	version atomic.Uint64 // version grows whenever refusals are forgotten. A refusal has the version from before its call.
+	oldest  atomic.Uint64 // oldest is the oldest version whose refusals are still valid.
 	slots   [refusalSlots]refusalSlot
 }
 
@@ -32,17 +32,17 @@ type refusalSlot struct {
 	seen atomic.Uint64
 	last atomic.Pointer[refusal]
 
-	oldest atomic.Uint64 // like that of the cache, for this slot alone
+	oldest atomic.Uint64 // oldest is the oldest version whose refusals are still valid in this slot. A refund raises it.
 }
 
 type refusal struct {
-	version     uint64
+	version     uint64 // version is that of the cache before the call that brought the refusal.
 	fingerprint uint64
 	rule        leaky.Rule
 	cost        int64
 	result      leaky.Result
-	answered    int64 // on the clock of the protocol, like until
-	until       int64
+	answered    int64 // answered is when the refusal arrived, on the steady clock.
+	until       int64 // until is when the cache stops repeating the refusal, on the steady clock.
 }
 
 // slot returns the slot of a fingerprint. It ignores the lowest bit, see [leaky.Invented].

@@ -102,7 +102,7 @@ func (c *Cluster) sendTo(ctx context.Context, p *delivery) {
 	}
 }
 
-// routeOwn is [Cluster.route] for a delivery to this node.
+// routeOwn calls [Cluster.route] for a delivery to this node, and reports whether all its groups are done.
 func (c *Cluster) routeOwn(p *delivery) (done bool) {
 	for _, g := range p.groups {
 		g.call = holder.Call{Hop: p.to.hop, Failed: p.to.failed}

@@ -10,12 +10,12 @@ import (
 
 // atHolder returns a round that leaves a group undecided if no holder answers.
 func atHolder(action leaky.Action) txn.Round {
-	return txn.Round{Action: action, Options: txn.Options{OnUnreachable: txn.Allow}}
+	return txn.Round{Action: action, OnUnreachable: txn.Allow}
 }
 
 // orAlone returns a round in which the asking node decides if no holder answers.
 func orAlone(action leaky.Action) txn.Round {
-	return txn.Round{Action: action, Options: txn.Options{OnUnreachable: txn.Local}}
+	return txn.Round{Action: action, OnUnreachable: txn.Local}
 }
 
 // withCache returns the round with cached refusals.

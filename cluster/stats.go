@@ -7,18 +7,18 @@ import (
 
 // Stats counts events since the start of a Cluster.
 type Stats struct {
-	Local        atomic.Int64 // groups of this node's callers that it tried to decide itself first
-	Forwarded    atomic.Int64 // groups of this node's callers that it sent to another node first
-	Replica      atomic.Int64 // local and forwarded groups that another node than the owner decided after a failure
-	Cached       atomic.Int64 // groups refused because of a recent refusal, without a call
-	Undone       atomic.Int64 // checks taken and refunded, because another check of their call was refused
-	Degraded     [reasons]atomic.Int64
-	CountsCopied atomic.Int64 // counts sent to build copies, before partitions are handed over or replicated
-	HandedOver   atomic.Int64 // partitions handed over to their owner
-	TakenOver    atomic.Int64 // partitions taken from a holder that failed
-	Opened       atomic.Int64 // partitions opened because no node held them, as at the first start
-	Dropped      atomic.Int64 // counters of periods dropped because a node was crowded
-	Purged       atomic.Int64 // counters of periods dropped by [Cluster.Purge]
+	Local        atomic.Int64          // groups of this node's callers that it tried to decide itself first
+	Forwarded    atomic.Int64          // groups of this node's callers that it sent to another node first
+	Replica      atomic.Int64          // local and forwarded groups that another node than the owner decided after a failure
+	Cached       atomic.Int64          // groups refused because of a recent refusal, without a call
+	Undone       atomic.Int64          // checks taken and refunded, because another check of their call was refused
+	Degraded     [reasons]atomic.Int64 // Degraded counts the groups with a degraded result, by Reason.
+	CountsCopied atomic.Int64          // counts sent to build copies, before partitions are handed over or replicated
+	HandedOver   atomic.Int64          // partitions handed over to their owner
+	TakenOver    atomic.Int64          // partitions taken from a holder that failed
+	Opened       atomic.Int64          // partitions opened because no node held them, as at the first start
+	Dropped      atomic.Int64          // counters of periods dropped because a node was crowded
+	Purged       atomic.Int64          // counters of periods dropped by [Cluster.Purge]
 }
 
 // Stats returns the counters of the cluster.

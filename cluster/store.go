@@ -9,13 +9,13 @@ import (
 	"weir/rpc"
 )
 
-// store is the cluster as the [txn.Store] of one executor. Its memory serves one round after another, see decide.go.
+// store is the cluster as the [txn.Store] of one executor. It reuses its slices in each call of Decide, which is in decide.go.
 type store struct {
 	cluster    *Cluster
 	replies    []txn.Reply
-	results    []leaky.Result // behind the replies
-	groups     []group
-	undecided  []*group
+	results    []leaky.Result // results is the memory behind the Results of all replies.
+	groups     []group        // groups has the groups of this round that decideHeld could not decide.
+	undecided  []*group       // undecided points to those of groups that are not done yet.
 	deliveries []delivery
 	calls      []rpc.Call
 }

@@ -121,7 +121,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has no room for new counts; on_full: {{ $labels.policy }}"
-          description: "With estimate, new callers keep their limits, but a much larger flood refuses some wrongly. With admit, they pass uncounted. With refuse, they are refused. Look for a flood first: weir top --busiest lists the networks and callers with the most requests, and your API's access log has the route. Otherwise raise --max-buckets, which needs a restart, or add a node unless there is a primary."
+          description: "With estimate, new callers keep their limits, except in billed quotas, but a much larger flood refuses some wrongly. With admit, they pass uncounted. With refuse, they are refused. Look for a flood first: weir top --busiest lists the networks and callers with the most requests, and your API's access log has the route. Otherwise raise --max-buckets, which needs a restart, or add a node unless there is a primary."
       - alert: WeirEstimates
         expr: weir_estimate_bytes > 0
         labels: {severity: warning}
@@ -129,11 +129,11 @@ groups:
           summary: "{{ $labels.instance }} estimates the counts of keys that had no room"
           description: "They keep their limits. If a flood grows to several times what fills the node, real new callers get refused, and in a monthly limit even a slow flood adds up. Stop its source. Estimates end by themselves within one and a half windows; weir purge ends those of a day or more."
       - alert: WeirEstimatesRefuseWrongly
-        expr: weir_estimate_wrong_ratio >= 0.005
+        expr: weir_estimate_inflated_ratio >= 0.01 or weir_estimate_forgotten_refunds > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} wrongly refuses {{ $value | humanizePercentage }} of new keys in some bucket"
-          description: "A flood has filled its estimates. Stop the source: weir top --busiest lists the networks and callers with the most requests. Then weir purge ends the estimates of a day or more; shorter ones end by themselves."
+          summary: "{{ $labels.instance }} refuses real callers by estimates that are too high"
+          description: "A flood is filling its estimates, so new callers are refused early, or their refunds are forgotten. weir status says how many. Stop the source: weir top --busiest lists the networks and callers with the most requests. Then weir purge ends the estimates of a day or more; shorter ones end by themselves. If there is no flood, add memory."
       - alert: WeirPoliciesDiffer
         expr: weir_policy_drift > 0
         for: 10m
@@ -233,6 +233,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} decides partitions without their earlier counts"
           description: "Their quotas began anew. weir status shows when, and which share. Restart the missing nodes with their snapshots, and the counts add up. If they are gone for good, run weir dismiss."
+      - alert: WeirQuotaWasReplaced
+        expr: weir_fault{kind="replaced_quota"} == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "an edit of the policy has given a running quota a new name, key or length at {{ $labels.instance }}"
+          description: "All its customers have begun anew. weir status names the old quota. Change the policy back, and the counts return. If you have intended the edit, run weir dismiss."
       - alert: WeirPartitionsHaveNoHolder
         expr: weir_fault{kind="unheld"} == 1
         labels: {severity: critical}
@@ -256,8 +262,16 @@ groups:
         expr: weir_fault{kind="policy"} == 1
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} refused or cannot read a new policy and keeps the old one, or has no rules for Envoy"
-          description: "With an invalid file it does not start again; with an empty --envoy-config it starts without limits. weir status names the line, and so does weir policy check FILE. Correct the file, or put the old one back; the node loads it within seconds."
+          summary: "{{ $labels.instance }} refused or cannot read a policy file, or has no rules for Envoy"
+          description: "A running node keeps the last valid version. With an invalid file it does not start again, or, if that is the file of a namespace, answers 503 for it; with an empty --envoy-config it starts without limits. weir status names the line, and so does weir policy check FILE. Correct the file, or put the old one back; the node loads it within seconds."
+      # The fault lasts a minute after the last such call, so a single mistyped call raises no alert.
+      - alert: WeirRejectsNamespaces
+        expr: weir_fault{kind="namespace"} == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} rejects calls whose namespace is unknown, missing, or not that of their token"
+          description: "The application or the proxy fails these requests, even if it fails open. weir status names the namespace. Correct the token or the /ns/NAME in the application's address of weir, or add the namespace's file."
       - alert: WeirCredentialsWereRefused
         expr: weir_fault{kind="credentials"} == 1
         labels: {severity: warning}
@@ -280,8 +294,8 @@ groups:
         expr: weir_fault{kind="records"} == 1
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} cannot load or save its overrides and names, or found their file damaged"
-          description: "They are on one disk fewer. weir status names the file, the error and the remedy."
+          summary: "{{ $labels.instance }} cannot load or save its overrides and names, or their file was damaged or lost"
+          description: "They are on one disk fewer, or missing. weir status names the file, the error and the remedy."
       - alert: WeirIsOverloaded
         expr: weir_fault{kind="overloaded"} == 1
         for: 1m

@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"net"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -23,7 +25,9 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/encoding/gzip"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
+	"google.golang.org/grpc/tap"
 
 	"weir/internal/admission"
 	"weir/tests/kit/effort"
@@ -67,6 +71,27 @@ func TestUnfinishedCallsEndButAWatchStays(t *testing.T) {
 		w.front.Drain()
 		health, err := watch.Recv()
 		w.same("watch", fmt.Sprint(health.GetStatus(), err), "NOT_SERVING <nil>")
+	})
+}
+
+// If a call's deadline passes right after admit, gRPC drops the call, and reports neither its beginning nor its end.
+func TestCallThatGRPCDropsLeavesTheBudgetAtOnce(t *testing.T) {
+	virtually(t, twoRules, func(w *world) {
+		_, err := healthpb.NewHealthClient(w.conn).Check(w.t.Context(), new(healthpb.HealthCheckRequest))
+		w.must(err)
+		synctest.Wait()
+		budget := &w.front.budget
+		conn := slices.Collect(maps.Keys(budget.conns))[0]
+		ctx, cancel := context.WithTimeout(peer.NewContext(w.t.Context(), &peer.Peer{Addr: conn.RemoteAddr()}), time.Millisecond)
+		defer cancel()
+		_, err = w.front.admit(ctx, &tap.Info{FullMethodName: decideMethod})
+		w.must(err)
+		<-ctx.Done()
+		synctest.Wait()
+		w.same("bytes and seats", fmt.Sprint(budget.held, budget.seats), "0 0")
+		time.Sleep(arrivalTimeout)
+		synctest.Wait()
+		w.same("metrics", w.scrape(), "")
 	})
 }
 

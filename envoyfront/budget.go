@@ -31,8 +31,8 @@ const (
 	callMemory     = 16 << 10 // of a call without headers and message: its stream and goroutine
 	arrivalTimeout = 10 * time.Second
 
-	// maxSeats is the number of decisions that a node's queue can hold: 8,192 wait, and up to 4,096 run. A call with
-	// a seat is not charged callMemory. So a flood gets UNAVAILABLE from the queue, and keeps its connections.
+	// A seat exempts one call for a decision from the charge of callMemory. maxSeats is the number of decisions that a node's
+	// queue can hold: 8,192 wait, and up to 4,096 run. So a flood gets UNAVAILABLE from the queue, and keeps its connections.
 	maxSeats = 8192 + 4096
 )
 
@@ -48,13 +48,13 @@ var (
 // milliseconds, so this is little unless one stalls. Beyond maxMemory, the host that holds the most
 // loses its largest connection.
 type budget struct {
-	refused func(from net.Addr, cause error) // receives each call that the budget ends
-	memory  int64                            // of the process; less than 1 GiB lowers the number of seats
+	refused func(from net.Addr, cause error) // refused is told of each call that the budget ends.
+	memory  int64                            // memory is the process's memory in bytes. Less than 1 GiB lowers the number of seats.
 
-	mu    sync.Mutex // also guards connections and calls
-	held  int64
-	seats int                  // those that are taken
-	conns map[*connection]bool // those that are open
+	mu    sync.Mutex           // mu guards the fields below, and those of all connections and calls.
+	held  int64                // held is the bytes that all open connections hold.
+	seats int                  // seats counts the calls that have a seat, and so are not charged callMemory.
+	conns map[*connection]bool // conns has the connections that are open.
 }
 
 // connection is a connection whose bytes count in a budget.
@@ -63,12 +63,12 @@ type connection struct {
 	budget *budget
 	host   string
 
-	pending list.List    // of *call that may receive more bytes, the oldest first
-	frames  frameScanner // for headers that have not ended, of which gRPC reports nothing
-	read    int64        // bytes since its start
-	charged int64        // sum of its calls
-	unsent  int64        // bytes of answers
-	held    int64        // its part of budget.held
+	pending list.List    // pending has each *call that may receive more bytes, the oldest first.
+	frames  frameScanner // frames measures headers that have not ended, of which gRPC reports nothing.
+	read    int64        // read counts all bytes that the connection has received.
+	charged int64        // charged is the sum of the charges of its calls.
+	unsent  int64        // unsent is the bytes of answers that are not written yet.
+	held    int64        // held is the connection's part of budget.held.
 }
 
 // call is the share of one call in a budget.
@@ -76,11 +76,14 @@ type call struct {
 	conn    *connection
 	method  string
 	cancel  context.CancelFunc
-	timer   *time.Timer
-	pending *list.Element // nil once nothing more can arrive
-	start   int64         // conn.read at its start
-	charged int64         // 0 after its end
-	seated  bool
+	timer   *time.Timer   // timer ends the call if it does not arrive within arrivalTimeout.
+	pending *list.Element // pending is the call's element of conn.pending. It is nil once nothing more can arrive.
+	start   int64         // start is the value of conn.read when the call began.
+	charged int64         // charged is the bytes that the call holds until its end, and 0 afterwards.
+	seated  bool          // seated says that the call counts in budget.seats.
+
+	// stopWatching keeps the end of the call's context from ending the call. Once gRPC has begun a call, it reports the end itself.
+	stopWatching func() bool
 }
 
 type listener struct {

@@ -9,14 +9,14 @@ const frameHeaderSize = 9
 
 // frameScanner follows what a client sends.
 type frameScanner struct {
-	preface string // what is left of it
-	isOther bool   // the connection began with something else
-	header  [frameHeaderSize]byte
-	filled  int // bytes in header
-	skip    int // bytes before the next frame
+	preface string                // preface is the part of the client's preface that has not arrived yet.
+	isOther bool                  // isOther says that the connection did not begin with the preface. Scan then ignores it.
+	header  [frameHeaderSize]byte // header collects the header of the next frame.
+	filled  int                   // filled is the number of bytes in header.
+	skip    int                   // skip is the number of bytes before the next frame.
 
-	head     int  // see Head
-	endsHead bool // the present frame is the last of its block
+	head     int  // head is the size of the block of headers that has begun but not ended, or 0.
+	endsHead bool // endsHead says that the present frame is the last of that block.
 }
 
 // newFrameScanner returns a scanner that expects a client's preface first.

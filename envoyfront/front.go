@@ -62,12 +62,12 @@ type Front struct {
 	metrics   *metrics
 	conns     fair.Conns
 	budget    budget
-	unmatched logged
+	unmatched logged // unmatched has the descriptors without a limit that were logged in this hour.
 	ready     atomic.Bool
 	running   sync.WaitGroup
 
-	starved    logged
-	askedFirst labels.Set[series] // limits that a gateway has asked with 0 hits
+	starved    logged             // starved has the limits that were logged in this hour because they are charged while in debt.
+	askedFirst labels.Set[series] // askedFirst has the limits that a gateway has asked with 0 hits, which no longer count as starved.
 }
 
 const (
@@ -82,6 +82,7 @@ const (
 
 	workers    = 64          // goroutines that keep their stacks from call to call; further calls get new ones
 	flowWindow = 1 << 20     // fixed, because gRPC would otherwise measure the connection with a ping after most calls
+	readBuffer = 4 << 10     // bytes that even an idle connection keeps; gRPC's default of 32 KiB would be most of its memory
 	closeGrace = time.Second // for calls that are under way; a watch of the health never ends by itself
 )
 
@@ -111,6 +112,7 @@ func New(config Config) *Front {
 		grpc.MaxConcurrentStreams(maxCalls),
 		grpc.NumStreamWorkers(workers),
 		grpc.StaticConnWindowSize(flowWindow),
+		grpc.ReadBufferSize(readBuffer),
 		grpc.WaitForHandlers(true),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: time.Minute, MaxConnectionAge: maxAge, MaxConnectionAgeGrace: maxAgeGrace}),
 		// By default gRPC disconnects a gateway that pings more often than every five minutes.

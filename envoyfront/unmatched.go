@@ -42,7 +42,7 @@ const maxUnmatched = 100 // lines an hour
 // logged has the descriptors that were logged in this hour.
 type logged struct {
 	mu    sync.Mutex
-	since time.Time
+	since time.Time // since is when the hour of seen began. mu protects both.
 	seen  map[series]bool
 }
 

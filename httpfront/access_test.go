@@ -15,7 +15,7 @@ func TestRoles(t *testing.T) {
 	n := labelled(t, setup{Rules: oneBucket, Tokens: someTokens, ForwardAuth: true})
 	tokens := map[string]string{"decide": decideToken, "metrics": metricsToken, "admin": adminToken}
 	forSupport := strings.Fields("/v1/decide /v1/why /v1/routes /v1/block /v1/unblock /v1/overrides /v1/usage /v1/customers " +
-		"/v1/history /v1/session /v1/key-hash /v1/counts")
+		"/v1/history /v1/session /v1/key-hash /v1/counts /v1/correct")
 	wantedRoles := map[string]string{
 		"decide": "decide or admin", "metrics": "metrics or admin", "admin": "admin",
 		"decide support": "decide, support or admin", "overrides support": "overrides, support or admin", "admin support": "support or admin",
@@ -128,6 +128,6 @@ func TestSupportReachesOnlyItsEndpointsOnTheAdminPort(t *testing.T) {
 	}
 	slices.Sort(reached)
 	same(t, "endpoints", strings.Join(reached, ", "), "DELETE /v1/overrides, GET /v1/customers, GET /v1/history, GET /v1/overrides, GET /v1/routes, "+
-		"GET /v1/session, GET /v1/usage, POST /v1/block, POST /v1/counts, POST /v1/decide, POST /v1/key-hash, "+
-		"POST /v1/overrides, POST /v1/unblock, POST /v1/why")
+		"GET /v1/session, GET /v1/usage, POST /v1/block, POST /v1/correct, POST /v1/counts, POST /v1/customers, POST /v1/decide, "+
+		"POST /v1/key-hash, POST /v1/overrides, POST /v1/unblock, POST /v1/why")
 }

@@ -89,3 +89,31 @@ func BenchmarkCheckCall(b *testing.B) {
 		})
 	}
 }
+
+// BenchmarkSearch measures the README's search without HTTP. It counts in a rate limit and in a reported, refundable month.
+func BenchmarkSearch(b *testing.B) {
+	n := start(b, setup{Rules: `
+version: 1
+buckets:
+  user:    {limit: 1000000000, window: 1m, flags: {PRO: 1000}}
+  monthly: {limit: 1000000000, period: month, key: [params.org], report: true, refund_on: [4xx, 5xx]}
+routes: {"GET /orgs/:org/search": [user, monthly]}
+response: {headers: always}
+`, Change: func(c *cluster.Config) { c.Replicas = 0 }})
+	bodies := make([][]byte, 4096)
+	r := &server.Request{Context: context.Background()}
+	for i := range bodies {
+		const search = `{"route":"GET /orgs/:org/search","params":{"org":"%d"},"caller":{"account":"%012d","ip":"203.0.113.7"}}`
+		bodies[i] = fmt.Appendf(nil, search, i%1024, i)
+		r.Body = bodies[i]
+		n.Front.(*Front).decide(r)
+	}
+	allowed := []byte(`{"allowed":true`)
+	b.ReportAllocs()
+	for i := 0; b.Loop(); i++ {
+		r.Body = bodies[i%len(bodies)]
+		if a := n.Front.(*Front).decide(r); !bytes.HasPrefix(a.Body, allowed) {
+			b.Fatalf("%d: %s", a.Status, a.Body)
+		}
+	}
+}

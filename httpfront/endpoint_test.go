@@ -47,6 +47,7 @@ var served = []string{
 	"GET /v1/top admin admin",
 	"POST /v1/key-hash admin admin",
 	"POST /v1/why admin admin",
+	"POST /v1/correct admin admin",
 	"POST /v1/counts admin admin",
 	"POST /v1/inspect admin admin",
 	"GET /v1/policy admin admin",
@@ -66,6 +67,7 @@ var served = []string{
 	"DELETE /v1/overrides admin overrides",
 	"GET /v1/usage admin overrides",
 	"GET /v1/customers admin admin",
+	"POST /v1/customers admin admin",
 	"GET /v1/history admin overrides",
 	"GET /v1/session admin admin",
 	"GET /debug/pprof/ admin admin",
@@ -121,6 +123,10 @@ func askOf(method, path string) (ask, body string) {
 			return path, `{"account":"2","limits":{"plain":5}}`
 		}
 		return path + "?account=2", ""
+	case "/v1/customers":
+		if method == "POST" {
+			return path, `{"search":"2"}`
+		}
 	case "/v1/history":
 		return path + "?account=2", ""
 	case "/v1/decide", "/v1/inspect":
@@ -137,6 +143,8 @@ func askOf(method, path string) (ask, body string) {
 		return path, `{"policy":"version: 1"}`
 	case "/v1/key-hash":
 		return path, `{"key":"k"}`
+	case "/v1/correct":
+		return path, `{"action":"peek","bucket":"plain","key":{"account":"2","credential":"session"}}`
 	case "/v1/counts":
 		return path, `{"action":"refund","route":"GET /plain","caller":{"account":"2"}}`
 	case "/v1/dismiss":
@@ -154,22 +162,20 @@ func askOf(method, path string) (ask, body string) {
 }
 
 // replace changes all endpoints before the front serves.
-func replace(n *node, s setup, change func(*server.Endpoint)) {
+func replace(n *node, change func(*server.Endpoint)) {
 	table := n.Front.(*Front).endpoints()
 	for i := range table {
 		change(&table[i])
 	}
-	n.Front.(*Front).server = server.New(server.Config{Endpoints: table, Log: n.Front.(*Front).config.Log, AdminHosts: []string{"admin.test"}})
-	if s.Tokens != "" {
-		n.SetTokens(s.Tokens)
-	}
+	front := n.Front.(*Front)
+	front.server = server.New(server.Config{Endpoints: table, Log: front.config.Log, AdminHosts: []string{"admin.test"}, Tokens: &n.Tokens})
 }
 
 // labelled returns a node whose endpoints answer with their own method and path.
 func labelled(t *testing.T, s setup) *node {
 	t.Helper()
 	n := newFront(t, s)
-	replace(n, s, func(e *server.Endpoint) {
+	replace(n, func(e *server.Endpoint) {
 		label := []byte(e.Method + " " + e.Path)
 		if e.Raw != nil {
 			e.Raw = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Write(label) })

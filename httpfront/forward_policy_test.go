@@ -53,6 +53,52 @@ func TestForwardAuthReadsParamsOfTrustedProxies(t *testing.T) {
 	expect("/slow", "", "200 [] []")
 }
 
+func TestForwardAuthNormalizesOnlyHosts(t *testing.T) {
+	const rules = `{version: 1, forward_auth: {from: [127.0.0.1/32], params: {org: Host}},
+  buckets: {team: {limit: 1, window: 1h, key: [params.org]}}, routes: {"*": [team]}}`
+	n := start(t, setup{Rules: rules, ForwardAuth: true})
+	status := func(headers ...string) int { return forward(n, "GET", "/a", headers...).Status }
+	same(t, "a host", status("X-Forwarded-Host", "Shop.Example.:443"), 200)
+	same(t, "from two proxies", status("X-Forwarded-Host", "shop.example", "X-Forwarded-Host", "shop.example:80"), 429)
+	same(t, "after a forged one", status("X-Forwarded-Host", "forged.example, shop.example"), 400)
+	loggedBy(n, `field=x-forwarded-host error="sent with several values"`)
+	same(t, "only the Host of weir", status(), 400)
+	loggedBy(n, `field=x-forwarded-host error="the bucket \"team\" needs params.org"`)
+
+	n.Limiter.SetPolicy(parsed(t, strings.Replace(rules, "Host", "X-Org", 1)))
+	same(t, "another header", fmt.Sprint(status("X-Org", "acme:1"), status("X-Org", "acme:2"), status("X-Org", "ACME:1")), "200 200 200")
+}
+
+func TestForwardAuthReadsPlansFromAJSONArray(t *testing.T) {
+	n := start(t, setup{ForwardAuth: true, Rules: `{version: 1, routes: {"*": [all]},
+  buckets: {all: {limit: 3, window: 1h, flags: {PRO: 10}}},
+  forward_auth: {from: [127.0.0.1/32], identity_headers: [x-weir-account, x-weir-flags]}, response: {headers: always}}`})
+	for flags, want := range map[string]string{`["OLD", "PRO"]`: "10", "WyJQUk8iXQ==": "10", "OLD, PRO": "10", `["a,PRO,b"]`: "3"} {
+		same(t, flags, forward(n, "GET", "/a", "X-Weir-Account", flags, "X-Weir-Flags", flags).Header.Get("X-RateLimit-Limit"), want)
+	}
+}
+
+func TestForwardAuthLetsAPreflightLackAParam(t *testing.T) {
+	n := start(t, setup{ForwardAuth: true, Rules: `version: 1
+forward_auth: {from: [127.0.0.1/32], identity_headers: [x-weir-account], params: {org: x-org}}
+buckets:
+  pages: {limit: 2, window: 1h, key: [ip]}
+  team: {limit: 9, window: 1h, key: [params.org]}
+  monthly: {limit: 1, period: month, key: [params.shop], report: true}
+routes: {"ANY /shops/:shop": [team, monthly], "*": [pages, team]}`})
+	thrice := func(method, path string, headers ...string) string {
+		status := func() int { return forward(n, method, path, headers...).Status }
+		return fmt.Sprint(status(), status(), status())
+	}
+	same(t, "GET", thrice("GET", "/a"), "400 400 400")
+	same(t, "with an account", thrice("OPTIONS", "/a", "X-Weir-Account", "ann"), "400 400 400")
+	same(t, "a preflight", thrice("OPTIONS", "/a"), "200 200 429")
+	same(t, "beside a bill", thrice("OPTIONS", "/shops/acme"), "200 200 200")
+	same(t, "with all its values", thrice("OPTIONS", "/shops/acme", "X-Org", "acme"), "200 429 429")
+	same(t, "from Envoy", sendRaw(n, extAuthz("OPTIONS", "/shops/acme", "", "")).Status, 200)
+	same(t, "without an address", sendRaw(n, extAuthz("OPTIONS", "/a", "X-Forwarded-For: unknown\r\n", "")).Status, 400)
+}
+
 func TestForwardAuthForbidsCachingOfRefusals(t *testing.T) {
 	n := start(t, setup{Rules: teamRules, ForwardAuth: true})
 	ask := func(path string) string {

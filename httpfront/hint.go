@@ -12,13 +12,13 @@ import (
 // hints has the headers that tell a client which node would have saved a hop.
 type hints struct {
 	mu       sync.Mutex
-	byOwners map[owners][]server.Header
+	byOwners map[owners][]server.Header // byOwners caches the headers, and is emptied at maxHints. mu protects it.
 }
 
 // owners are the nodes that a hint names. Either may be empty.
 type owners struct {
-	first  string // of the first bucket, unless that is this node; but the primary always names itself
-	shared string // of a bucket that callers share
+	first  string // first owns the request's first bucket. It is empty if that is this node, but the primary always names itself.
+	shared string // shared owns a bucket that callers share.
 }
 
 const maxHints = 4096 // pairs of fifty members, which come and go

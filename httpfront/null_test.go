@@ -36,8 +36,10 @@ var nullBodies = map[string][]string{
 	},
 	"/v1/policy/reload":  {}, // its body is ignored
 	"/v1/policy/preview": {`{"policy":"version: 1"}`},
+	"/v1/customers":      {`{"search":"2","limit":5}`},
 	"/v1/forget":         {`{"member":"gone"}`},
 	"/v1/key-hash":       {`{"key":"k"}`},
+	"/v1/correct":        {`{"action":"refund","bucket":"tokens","key":{"org":"acme"},"units":1}`},
 	"/v1/counts":         {`{"action":"refund","route":"GET /plain","caller":{"account":"2"}}`},
 	"/v1/dismiss":        {`{}`},
 	"/v1/purge":          {`{"up_to":1,"dry_run":true}`},

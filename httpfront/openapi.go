@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"weir/httpfront/internal/server"
+	"weir/internal/response"
 	"weir/internal/yamljson"
 	"weir/policy"
 )
@@ -38,8 +39,18 @@ func (f *Front) describeAPI(*server.Request) server.Answer {
 
 // changesTypes reports whether the policy has credentials, responses or effects that openapi.yaml rules out.
 func changesTypes(p *policy.Policy) bool {
-	if r := p.Response; r != nil && (r.Headers != nil || r.Status != 0 || r.RefusalHeaders != nil || r.Body != nil) {
-		return true
+	for ns := range p.Namespaces() {
+		if changesResponses(ns.Response) {
+			return true
+		}
 	}
-	return len(p.Credentials) > 0 || slices.ContainsFunc(p.Buckets, func(b *policy.Bucket) bool { return b.Status != 0 || b.Response != nil || b.Notify != nil })
+	changesRefusals := func(b *policy.Bucket) bool { return b.Status != 0 || b.Response != nil || b.Notify != nil }
+	return len(p.AllCredentials()) > 0 || slices.ContainsFunc(p.Buckets, changesRefusals)
+}
+
+func changesResponses(r *response.Format) bool {
+	if r == nil {
+		return false
+	}
+	return r.Headers != nil || r.Status != 0 || r.RefusalHeaders != nil || r.Body != nil
 }

@@ -118,6 +118,8 @@ func (s *sightings) ask() {
 			send(e, address, "", askAs("Authorization", asAdmin)...)
 		}
 	})
+	const unknownCount = `{"action":"reset","bucket":"plain","key":{"team":"red"}}`
+	s.add("POST", "/v1/correct", n.SendAs("POST", n.Admin+"/v1/correct", unknownCount, askAs("Authorization", asAdmin)...))
 	s.profile(n)
 
 	// From here on a profile and a trace are already running.
@@ -218,7 +220,7 @@ func (s *sightings) overcrowd(t *testing.T, w *world) {
 func (s *sightings) breakHandlers() {
 	broken := setup{Rules: oneBucket, ForwardAuth: true}
 	n := newFront(s.t, broken)
-	replace(n, broken, func(e *server.Endpoint) { e.Handle = func(*server.Request) server.Answer { panic("a fault") } })
+	replace(n, func(e *server.Endpoint) { e.Handle = func(*server.Request) server.Answer { panic("a fault") } })
 	n.Serve()
 	each(n, func(e *server.Endpoint, address string) {
 		if address == n.API {

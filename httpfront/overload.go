@@ -43,7 +43,10 @@ func isTake(action string) bool { return action == "" || action == policy.Take.S
 
 // ping serves POST /v1/ping. It tells a client whose call is late for which part of its timeout it should keep waiting.
 // One address can stand for several nodes, so the answer must hold whichever of them has that call.
-func (f *Front) ping(*server.Request) server.Answer {
+func (f *Front) ping(r *server.Request) server.Answer {
+	if _, p := f.namespaceOf(r); p != nil {
+		return p.Answer()
+	}
 	heard, quick := f.config.Cluster.HearsAll()
 	busy := f.config.Queue.Overloaded(timing.BusyFor)
 	healthy := heard && quick

@@ -142,7 +142,7 @@ func TestHeartbeatsOfANodeWithAQueueDoubleThePatienceOfItsPeer(t *testing.T) {
 				checks = append(checks, []leaky.Check{{Partition: partition, Fingerprint: 7, Rule: rule, Cost: 1}})
 			}
 			began := time.Now()
-			take := txn.Round{Action: leaky.Take, Options: txn.Options{OnUnreachable: txn.Allow}}
+			take := txn.Round{Action: leaky.Take, OnUnreachable: txn.Allow}
 			peer.Cluster.NewStore().Decide(t.Context(), checks, take)
 			same(t, "the peer's wait, in whole beats", time.Since(began).Round(timing.Beat), want)
 		})

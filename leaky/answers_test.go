@@ -10,7 +10,7 @@ import (
 
 // yes, no and never are the results in the table below, with delays in seconds.
 func yes(remaining, reset int64) leaky.Result {
-	return leaky.Result{Flags: leaky.Flags{Allowed: true}, Remaining: remaining, ResetAfter: time.Duration(reset) * time.Second}
+	return leaky.Result{Allowed: true, Remaining: remaining, ResetAfter: time.Duration(reset) * time.Second}
 }
 
 func no(remaining, retry, reset int64) leaky.Result {
@@ -19,7 +19,7 @@ func no(remaining, retry, reset int64) leaky.Result {
 }
 
 func never(remaining, reset int64) leaky.Result {
-	return leaky.Result{Flags: leaky.Flags{Never: true}, Remaining: remaining, ResetAfter: time.Duration(reset) * time.Second}
+	return leaky.Result{Never: true, Remaining: remaining, ResetAfter: time.Duration(reset) * time.Second}
 }
 
 // answers are the results of a rule of four units per eight seconds, for the costs 0, 1,

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Former names a bucket under its previous window. It has another
-// fingerprint, because the window is part of the key. The zero Former names none.
+// Former names the count that a key had before its bucket's window changed. That count has another fingerprint, because the
+// window is part of the key. The zero Former names none.
 type Former struct {
 	Fingerprint uint64
 	Window      time.Duration

@@ -63,35 +63,54 @@ func (k Kind) String() string {
 // Traits describe a kind. The zero value is that of an unknown kind.
 type Traits struct {
 	Kind Kind
-	Name string // in messages and admin answers
+	// Name is how messages and admin answers spell the kind.
+	Name string
 
-	Field    Fields // that chooses it in a policy or a check; none if only the rules of operations have the kind
-	Options  Fields // that it accepts beside that one
+	// Field is the field that chooses the kind in a policy or a check. It is empty if only the rules of operations have the kind.
+	Field Fields
+	// Options has the fields that the kind accepts beside Field.
+	Options  Fields
 	MinLimit int64
 	MaxLimit int64
 
-	// How it counts. At most one of the first three holds.
+	// The next fields say how the kind counts. At most one of Drains, Counts and Tickets is true.
 
-	Drains   bool // units return one by one, at an even pace. Only such a bucket can have a burst, or line requests up
-	Counts   bool // it keeps a number of units that does not depend on the limit, and copies add up
-	Tickets  bool // a request occupies one slot under its ticket, until it releases it
-	Calendar bool // it Counts until an instant of the calendar, with a fingerprint for each period
-	Cells    int  // it Counts from its requests on, in so many shares of its window; 0 if it does not
+	// Drains says that units return one by one, at an even pace. Only such a bucket can have a burst, or delay requests.
+	Drains bool
+	// Counts says that the kind keeps a number of units that does not depend on the limit, and that copies of it add up.
+	Counts bool
+	// Tickets says that a request occupies one slot under its ticket, until it releases the slot.
+	Tickets bool
+	// Calendar says that the kind Counts until an instant of the calendar, with a fingerprint for each period.
+	Calendar bool
+	// Cells is the number of parts into which a kind divides its window, if the kind Counts from its requests on. The units of
+	// one part return together. Cells is 0 for all other kinds.
+	Cells int
 
-	// What actions do.
+	// The next fields say what actions do.
 
-	DebtWindows    int64         // it Drains, and a charge can fill it beyond its limit by so many windows,
-	MinDebt        time.Duration // or by this long if that is more
-	Metered        bool          // a bucket of this kind counts the cost of requests, even if its policy does not say so
-	NoRefund       bool          // a refund cannot undo a take
-	CountsLater    bool          // a take only peeks, but needs room for the count that a further call stores
-	CachesRefusals bool          // units seldom return early, so other nodes may repeat a refusal for a moment
+	// DebtWindows is by how many windows a charge can fill a bucket that Drains beyond its limit. It is 0 if the kind cannot owe.
+	DebtWindows int64
+	// MinDebt is the greatest debt instead, if it is longer than DebtWindows windows.
+	MinDebt time.Duration
+	// Metered says that a bucket of this kind counts the cost of requests, even if its policy does not say so.
+	Metered bool
+	// NoRefund says that a refund cannot undo a take.
+	NoRefund bool
+	// CountsLater says that a request only peeks at the count, and that a further call stores the units. Such a peek needs room
+	// for the count even with [Check].PeekOnly.
+	CountsLater bool
+	// CachesRefusals says that units seldom return early, so that other nodes may repeat a refusal for a moment.
+	CachesRefusals bool
 
-	// What becomes of the units if the window changes. Without either trait the bucket begins anew.
+	// The next fields say what becomes of the units if the window changes. Without Carries or RunsOn, the bucket starts empty.
 
-	Carries bool          // the spent share moves to the bucket with the new window
-	RunsOn  bool          // they stay, because the key has no window
-	KeyMark time.Duration // stands in its place, and keeps the kinds that RunsOn apart
+	// Carries says that the spent share moves to the bucket with the new window.
+	Carries bool
+	// RunsOn says that the units stay where they are, because the window is no part of the key.
+	RunsOn bool
+	// KeyMark stands in the key in place of the window. It keeps the keys of the kinds with RunsOn apart.
+	KeyMark time.Duration
 }
 
 const (
@@ -143,15 +162,6 @@ func (k Kind) Traits() *Traits {
 		return &unknownKind
 	}
 	return &kinds[k]
-}
-
-// AllKinds returns the traits of all kinds.
-func AllKinds() []*Traits {
-	all := make([]*Traits, len(kinds))
-	for i := range kinds {
-		all[i] = &kinds[i]
-	}
-	return all
 }
 
 // Label returns the kind's name for operators, to whom all kinds that drain are a window.

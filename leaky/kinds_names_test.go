@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"weir/leaky"
+	"weir/tests/kit/leakytest"
 )
 
 // mayName has the files outside leaky and shard that may name a kind, with the reason.
@@ -87,7 +88,7 @@ func isKind(pkg, name string) bool {
 	if pkg == "policy" {
 		return slices.Contains(ruleKinds, name)
 	}
-	return pkg == "leaky" && slices.ContainsFunc(leaky.AllKinds(), func(k *leaky.Traits) bool {
+	return pkg == "leaky" && slices.ContainsFunc(leakytest.AllKinds(), func(k *leaky.Traits) bool {
 		return strings.EqualFold(name, strings.ReplaceAll(k.Name, "_", ""))
 	})
 }

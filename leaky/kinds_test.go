@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"weir/leaky"
+	"weir/tests/kit/leakytest"
 )
 
 func TestRowsFollowTheEnumeration(t *testing.T) {
@@ -14,7 +15,11 @@ func TestRowsFollowTheEnumeration(t *testing.T) {
 		leaky.CooldownStart: "cooldown_start", leaky.Meter: "meter", leaky.ShortMeter: "short_meter",
 		leaky.Period: "period", leaky.Slots: "slots", leaky.Fixed: "fixed", leaky.Rolling: "rolling",
 	}
-	for i, kind := range leaky.AllKinds() {
+	all := leakytest.AllKinds()
+	if len(all) != len(enumeration) {
+		t.Errorf("the table has %d rows, want %d", len(all), len(enumeration))
+	}
+	for i, kind := range all {
 		if want := enumeration[leaky.Kind(i)]; kind.Name != want || int(kind.Kind) != i {
 			t.Errorf("row %d is %q with the number %d, want %q", i, kind.Name, kind.Kind, want)
 		}
@@ -25,7 +30,7 @@ func TestRowsFollowTheEnumeration(t *testing.T) {
 }
 
 func TestTraitsAgreeWithEachOther(t *testing.T) {
-	for _, k := range leaky.AllKinds() {
+	for _, k := range leakytest.AllKinds() {
 		for rule, broken := range map[string]bool{
 			"it counts in one way":                   k.Drains && k.Absolute() || k.Counts && k.Tickets,
 			"a count has a calendar or cells":        k.Counts != (k.Calendar != (k.Cells > 0)),

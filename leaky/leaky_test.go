@@ -112,7 +112,7 @@ func TestHugeCostLeavesTheBucketAlone(t *testing.T) {
 		word, _ := rule.Take(0, t0, 10)
 		for _, cost := range []int64{11, 1e10, 1 << 62, math.MaxInt64, -1, -5, math.MinInt64} {
 			next, res := rule.Take(word, t0, cost)
-			want := leaky.Result{Flags: leaky.Flags{Never: true}, ResetAfter: 10 * time.Second}
+			want := leaky.Result{Never: true, ResetAfter: 10 * time.Second}
 			if next != word || res != want {
 				t.Errorf("%s, cost %d: word %d to %d, %+v", kind, cost, word, next, res)
 			}
@@ -188,12 +188,12 @@ func TestQuota(t *testing.T) {
 		cost int64
 		want leaky.Result
 	}{
-		{0, 1, leaky.Result{Flags: leaky.Flags{Allowed: true}, Remaining: 2, ResetAfter: 5 * time.Minute}},
-		{time.Minute, 1, leaky.Result{Flags: leaky.Flags{Allowed: true}, Remaining: 1, ResetAfter: 4 * time.Minute}},
+		{0, 1, leaky.Result{Allowed: true, Remaining: 2, ResetAfter: 5 * time.Minute}},
+		{time.Minute, 1, leaky.Result{Allowed: true, Remaining: 1, ResetAfter: 4 * time.Minute}},
 		{2 * time.Minute, 2, leaky.Result{Remaining: 1, RetryAfter: 3 * time.Minute, ResetAfter: 3 * time.Minute}},
-		{2 * time.Minute, 1, leaky.Result{Flags: leaky.Flags{Allowed: true}, ResetAfter: 3 * time.Minute}},
+		{2 * time.Minute, 1, leaky.Result{Allowed: true, ResetAfter: 3 * time.Minute}},
 		{5*time.Minute - time.Microsecond, 1, leaky.Result{RetryAfter: time.Microsecond, ResetAfter: time.Microsecond}},
-		{5 * time.Minute, 1, leaky.Result{Flags: leaky.Flags{Allowed: true}, Remaining: 2, ResetAfter: 5 * time.Minute}},
+		{5 * time.Minute, 1, leaky.Result{Allowed: true, Remaining: 2, ResetAfter: 5 * time.Minute}},
 	}
 	for i, s := range steps {
 		var got leaky.Result

@@ -12,14 +12,14 @@ const periodGrace = int64(time.Minute)
 //
 // The holder learns only the time that is left, so its own clock need not agree.
 func (c *Check) InPeriod(end, now time.Time) {
-	c.Fingerprint = Derive(c.Fingerprint, uint64(end.Unix()))
+	c.Fingerprint = PeriodOf(c.Fingerprint, end)
 	c.Rule = c.Rule.EndingIn(end.Sub(now))
 }
 
 // InRenamedPeriod is [Check.InPeriod] for a period whose counter is named after another instant than
 // its end, because its calendar was edited.
 func (c *Check) InRenamedPeriod(name, end, now time.Time) {
-	c.Fingerprint = Derive(c.Fingerprint, uint64(name.Unix()))
+	c.Fingerprint = PeriodOf(c.Fingerprint, name)
 	c.Rule = c.Rule.EndingIn(end.Sub(now))
 }
 

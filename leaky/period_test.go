@@ -22,7 +22,7 @@ func TestPeriodCountsAbsolutely(t *testing.T) {
 	}{
 		"the rest":        {half, 1000, 500, leaky.Result{Flags: allowed}},
 		"one more":        {half, 1000, 501, leaky.Result{Remaining: 500, RetryAfter: time.Hour}},
-		"above the limit": {half, 1000, math.MaxInt64, leaky.Result{Flags: leaky.Flags{Never: true}, Remaining: 500}},
+		"above the limit": {half, 1000, math.MaxInt64, leaky.Result{Never: true, Remaining: 500}},
 		"larger plan":     {half, leaky.MaxPeriodLimit, 1, leaky.Result{Flags: allowed, Remaining: 49_999_999_499}},
 		"smaller plan":    {half, 100, 1, leaky.Result{Remaining: -400, RetryAfter: time.Hour}},
 		"ban":             {half, 0, 0, leaky.Result{Remaining: -500, RetryAfter: time.Hour}},

@@ -8,13 +8,17 @@ import (
 
 // Bounds of a rule. They keep every sum of two instants inside an int64.
 const (
-	MinWindow   = time.Millisecond
-	MaxWindow   = 366 * 24 * time.Hour
-	MaxLimit    = 1_000_000_000    // units of a kind that drains
-	MaxCount    = tick - 1         // units of a quota, failures of a lockout
-	MinInterval = time.Microsecond // shortest time in which one unit may drain
+	MinWindow = time.Millisecond
+	MaxWindow = 366 * 24 * time.Hour
+	// MaxLimit is the highest limit of a Bucket or a Meter.
+	MaxLimit = 1_000_000_000
+	// MaxCount is the highest limit of a Quota or a Lockout.
+	MaxCount = tick - 1
+	// MinInterval is the shortest time in which one unit may drain.
+	MinInterval = time.Microsecond
 
-	MaxPeriodLimit = 50_000_000_000 // units of a kind that Counts
+	// MaxPeriodLimit is the highest limit of a kind with [Traits].Counts.
+	MaxPeriodLimit = 50_000_000_000
 	MaxSlots       = 1000
 
 	// MaxCost is more than any bucket can hold with its debt, so a higher cost has the same
@@ -33,10 +37,14 @@ var (
 // Rule is a kind, a limit and a window. [NewRule] is the only way to make one, so its
 // values are always within bounds. The zero Rule refuses everything.
 type Rule struct {
-	kind     Kind
-	limit    int64
-	window   int64 // ns
-	interval int64 // ns: T of the package comment; not for Quota and Lockout; the window in a ban; the rest of a Period
+	kind  Kind
+	limit int64
+	// window is in nanoseconds, as is interval.
+	window int64
+	// interval is the time in which one unit drains: T of the package comment. In a Period it is the time that is left, see
+	// [Rule.EndingIn]. In a ban, and for the other kinds that are [Traits.Absolute], it equals window. Quota and Lockout do not
+	// use it.
+	interval int64
 }
 
 // NewRule returns the rule that allows limit units per window. A limit of 0 is a ban, see
@@ -68,7 +76,7 @@ func NewRule(kind Kind, limit int64, window time.Duration) (Rule, error) {
 // Kind returns how the rule counts.
 func (r Rule) Kind() Kind { return r.kind }
 
-// Traits returns those of the rule's kind.
+// Traits returns the traits of the rule's kind.
 func (r Rule) Traits() *Traits { return r.kind.Traits() }
 
 // Limit returns the number of units that an empty bucket admits at once.
@@ -86,5 +94,5 @@ func (r Rule) Bans() bool { return r.limit == 0 }
 
 // banned returns the result of a ban. The zero Rule has no window to wait for.
 func (r Rule) banned() Result {
-	return Result{Flags: Flags{Never: r.window == 0}, RetryAfter: r.Window(), ResetAfter: r.Window()}
+	return Result{Never: r.window == 0, RetryAfter: r.Window(), ResetAfter: r.Window()}
 }

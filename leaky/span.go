@@ -1,15 +1,15 @@
 package leaky
 
-// peekSpan peeks at an empty bucket of Fixed or Rolling. Others take several words, see package shard.
+// peekSpan peeks at an empty bucket of Fixed or Rolling. One that has units takes several words, so package shard decides it.
 func (r Rule) peekSpan(cost int64) Result {
 	if r.Bans() {
 		return r.banned()
 	}
 	fits := cost >= 0 && cost <= r.limit
-	return Result{Flags: Flags{Allowed: fits, Never: !fits}, Remaining: r.limit}
+	return Result{Allowed: fits, Never: !fits, Remaining: r.limit}
 }
 
-// takeSpan returns the result of a take from such a bucket.
+// takeSpan returns the result of a take from an empty bucket of Fixed or Rolling.
 func (r Rule) takeSpan(cost int64) Result {
 	res := r.peekSpan(cost)
 	if res.Allowed && cost > 0 {

@@ -51,7 +51,7 @@ func TestVectors(t *testing.T) {
 			now := start + s.AtUS*1000
 			peeked := rule.Peek(word, now, s.Cost)
 			next, got := rule.Take(word, now, s.Cost)
-			want := leaky.Result{Flags: leaky.Flags{Allowed: s.Allowed, Never: s.Never}, Remaining: s.Remaining,
+			want := leaky.Result{Allowed: s.Allowed, Never: s.Never, Remaining: s.Remaining,
 				RetryAfter: time.Duration(s.RetryAfterMS), ResetAfter: time.Duration(s.ResetAfterMS)}
 			rounded := got
 			rounded.RetryAfter, rounded.ResetAfter = ceilMS(got.RetryAfter), ceilMS(got.ResetAfter)

@@ -107,7 +107,7 @@ func (r Rule) Excess(w Word, now int64) time.Duration {
 	return time.Duration(max(int64(w)-now-r.depth(), 0))
 }
 
-// burst is tau of the package comment.
+// burst returns the time in which a full bucket drains: tau of the package comment.
 func (r Rule) burst() int64 { return r.limit * r.interval }
 
 // maxDebt returns the time in which the greatest debt of a bucket with that window drains.
@@ -128,6 +128,7 @@ func (r Rule) depth() int64 {
 // drainTime returns units·T. It cuts units that no bucket can hold, so that nothing overflows.
 func (r Rule) drainTime(units int64) int64 { return min(units, r.depth()/r.interval+1) * r.interval }
 
+// base returns the instant to which a take adds its cost. That is the word, but at least now, and at most depth ahead of now.
 func (r Rule) base(w Word, now int64) int64 {
 	return min(max(int64(w), now), now+r.depth())
 }

@@ -2,9 +2,11 @@ package limiter_test
 
 import (
 	"fmt"
+	"net/netip"
 	"testing"
 	"time"
 
+	"weir/cluster"
 	"weir/limiter"
 	"weir/policy"
 	"weir/tests/kit/limitertest"
@@ -65,5 +67,36 @@ buckets:
 		_, decisions := list(s, request+`,"action":"peek"`)
 		d := decisions[0]
 		same(t, "peek", fmt.Sprint(d.Reason, " ", d.Delay, d.Results[0].Allowed, d.Results[0].RetryAfter), "blocked 0s true 0s")
+	})
+}
+
+func TestBlockedAddressCannotGuessPasswords(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		s.Edit("version: 1\nallowances: {log_in: {failures: {kind: lockout, key: email, limit: 2, window: 15m}}}")
+		ask := func(action string, subject policy.Subject) string {
+			d, err := s.Next().Operate(t.Context(), "log_in", &policy.OperationRequest{Action: action, Subject: subject})
+			return fmt.Sprintf("%d %s %v %v", d.Status, d.Reason, d.Headers[:min(len(d.Headers), 1)], err)
+		}
+		engine := s.Next().Engine()
+		address, err := engine.Policy().Caller(engine.Keys, &policy.Caller{IP: "192.0.2.1"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, hash := range []uint64{address, engine.Keys.Subnet(netip.MustParseAddr("203.0.113.0"))} {
+			if _, err := engine.Cluster.Block(t.Context(), cluster.Block{Caller: hash, Rest: time.Minute}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		const blocked, allowed = "429 blocked [{Retry-After 60}] <nil>", "0  [] <nil>"
+		same(t, "a take", ask("take", policy.Subject{Email: "a@example.com", IP: "192.0.2.1"}), blocked)
+		same(t, "a peek", ask("peek", policy.Subject{Email: "a@example.com", IP: "::ffff:192.0.2.1"}), blocked)
+		same(t, "the network", ask("take", policy.Subject{Email: "a@example.com", IP: "203.0.113.9"}), blocked)
+		same(t, "a neighbour", ask("take", policy.Subject{Email: "b@example.com", IP: "192.0.2.2"}), allowed)
+		same(t, "an account", ask("take", policy.Subject{Email: "c@example.com", IP: "192.0.2.1", Account: "cid"}), allowed)
+		same(t, "no address", ask("take", policy.Subject{Email: "d@example.com"}), allowed)
+		for range 2 {
+			same(t, "a failure", ask("fail", policy.Subject{Email: "a@example.com", IP: "192.0.2.1"}), allowed)
+		}
+		same(t, "after two failures", ask("take", policy.Subject{Email: "a@example.com"}), "429 bucket [{Retry-After 900}] <nil>")
 	})
 }

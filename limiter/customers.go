@@ -106,7 +106,7 @@ type (
 )
 
 // Usage lists the counts of reported buckets. It reads each count from its holder. The error is a
-// [*policy.FieldError] or that of the context.
+// [*policy.FieldError] or that of the context, or it wraps [policy.ErrUnavailable].
 func (l *Limiter) Usage(ctx context.Context, q UsageQuery) (*UsageList, error) {
 	return l.customers.Usage(ctx, q)
 }

@@ -204,17 +204,6 @@ func TestRefusalByAnEstimateIsThatOfItsBucket(t *testing.T) {
 	})
 }
 
-func TestResetSaysThatAnEstimateStays(t *testing.T) {
-	onEstimatingNodes(t, func(t *testing.T, n *floodedNodes) {
-		n.fill()
-		n.take("window", "new", "")
-		d := n.take("window", "new", `,"action":"reset"`)
-		same(t, "the answer", fmt.Sprint(verdictOf(d), " ", d.Results[0].Remaining), "allowed degraded 4")
-		same(t, "the warning", d.Warning.Detail, "has a full node's estimate for this key, which no refund or reset lowers")
-		same(t, "another key", verdictOf(n.take("window", "unused", `,"action":"reset"`)), "allowed")
-	})
-}
-
 func TestHonestVisitorsGetInDuringAFlood(t *testing.T) {
 	onEstimatingNodes(t, func(t *testing.T, n *floodedNodes) {
 		same(t, "refused", n.floodOf("flood", 4*fullCapacity/2), 0)

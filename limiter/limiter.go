@@ -32,13 +32,13 @@ type Config struct {
 	Policy  *policy.Policy
 	Keys    policy.Keys
 	Cluster *cluster.Cluster
-	Now     func() time.Time // wall clock of X-RateLimit-Reset; default: time.Now
+	Now     func() time.Time // Now is the wall clock, for periods, overrides and X-RateLimit-Reset. The default is time.Now.
 
-	// Changed is called after a new policy, and after an edit of a calendar by any node. The notices
-	// say what that does to counts. It may be nil, and must not change the policy.
+	// Changed is called after a new policy, and after an edit of a calendar by any node. Its argument says what the change does to
+	// counts. Changed may be nil, and must not change the policy.
 	Changed func([]engine.PolicyEdit)
 
-	Log *slog.Logger // of changes to overrides, notices, and warnings about requests; default: none
+	Log *slog.Logger // Log gets changes to overrides, notices, and warnings about requests. By default, nothing is logged.
 
 	// Notify is called when a count reaches a threshold, on the path of the request. It may be nil, and must not wait.
 	Notify func(Event)
@@ -49,13 +49,13 @@ type Limiter struct {
 	engine    *engine.Engine
 	customers *customers.Service
 	texts     catalogue
-	notified  func(Event) // may be nil
-	observer  atomic.Pointer[Observer]
+	notified  func(Event)              // notified is Config.Notify. It may be nil.
+	observer  atomic.Pointer[Observer] // observer is nil until [Limiter.Observe] is called.
 
-	checks      engine.Outcomes
-	blocked     atomic.Uint64
+	checks      engine.Outcomes // checks counts the results of takes from the limits that callers bring along.
+	blocked     atomic.Uint64   // blocked counts the takes that an operator's block has refused.
 	rejections  rejections
-	longPeriods atomic.Bool
+	longPeriods atomic.Bool // longPeriods becomes true for good when a caller brings along a period of a day or more.
 }
 
 // New returns a limiter that decides by the policy. Call it before the cluster opens.

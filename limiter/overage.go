@@ -1,8 +1,8 @@
 package limiter
 
-// A bucket counts no take that it refuses, even in shadow mode. But usage lists and notices are about what a customer was
-// served. So a period in shadow mode that has either is run under the highest limit, and the asking node then works out
-// what the true limit would have answered. That needs no further message.
+// A bucket counts no take that it refuses, even in shadow mode. But usage lists and notices are about what a customer was served. So a
+// period in shadow mode that has report or notify is run under the highest limit, and the asking node then works out what the true
+// limit would have answered. That needs no further message.
 
 import (
 	"context"
@@ -21,10 +21,10 @@ import (
 // countsOverage reports whether a bucket counts served requests beyond its limit.
 func countsOverage(b *policy.Bucket) bool { return b.Shadow && (b.Report || b.Notify != nil) }
 
-// overage is a check of such a bucket.
+// overage is a check whose bucket counts served requests beyond its limit.
 type overage struct {
-	at   int        // its index
-	rule leaky.Rule // its true rule
+	at   int        // at is the index of the check in the plan.
+	rule leaky.Rule // rule is the check's true rule, from before liftLimits.
 }
 
 // withLimit returns the rule of a period with another limit, and the same end.
@@ -50,8 +50,9 @@ func (i *Item) liftLimits() {
 	}
 }
 
-// settleOverage gives the checks their true limits and outcomes again. It then corrects the counts that a take has
-// got wrong: by overage of a request that another bucket has refused, or by lack of it under a penalty.
+// settleOverage undoes liftLimits: it gives the checks their true limits and outcomes again. It then corrects the counts that a take
+// has got wrong. A count is too high if it has the overage of a request that another bucket has refused. It is too low if its check has
+// a penalty, and so has kept its limit and counted no overage.
 func (l *Limiter) settleOverage(ctx context.Context, p *engine.InForce, items []*Item) {
 	var due corrections
 	for _, item := range items {
@@ -75,7 +76,8 @@ func (l *Limiter) settleOverage(ctx context.Context, p *engine.InForce, items []
 	l.engine.Run(ctx, p, txn.Options{}, charges, refunds)
 }
 
-// corrections has the units that counters lack as the cost of a check, by fingerprint. A negative cost is an excess.
+// corrections has a check for each counter that is wrong, by fingerprint. The check's Cost is the number of units that the counter
+// lacks, and is negative if it has too many.
 type corrections map[uint64]leaky.Check
 
 func (due *corrections) add(c leaky.Check, units int64) {
@@ -114,12 +116,14 @@ func (i *Item) restoreLimit(over overage, due *corrections) {
 		taken = min(c.Cost, count)
 	}
 	before := leaky.Word(leaky.NewTally(count-taken, 0))
+	shortage := o.Shortage
 	if t.Action.Adjusts() {
 		o.Result = c.Rule.Balance(before, 0)
 	} else {
 		o.Result = c.Enforced(c.Rule.Peek(before, 0, c.Cost))
 	}
-	if o.ShadowRefused && t.Refused() && o.Cause == txn.Decided && taken > 0 {
+	o.Shortage = shortage
+	if o.ShadowRefused && t.Refused() && o.AtHolder() && taken > 0 {
 		due.add(*c, -taken)
 		count -= taken
 	}
@@ -143,6 +147,6 @@ func (i *Item) uncounted(c *leaky.Check, o *txn.Outcome, pending int64) int64 {
 
 // hasTaken reports whether the request is a take whose units stay in the bucket with this outcome.
 func (i *Item) hasTaken(o *txn.Outcome) bool {
-	undone := i.txn.Action == leaky.TakeAll && i.txn.Refused()
+	undone := i.txn.Action == leaky.TakeAll && i.txn.Refused() && !o.Leads
 	return i.Takes() && o.Allowed && !o.ShadowRefused && !undone
 }

@@ -43,8 +43,9 @@ import (
 // In a network split, nodes cannot agree on a customer's period. If the two sides then get different billing days for
 // the customer, the day that was chosen first wins when they reunite, and what the other side has counted is forgotten.
 
-// resolvePeriods directs each check that has a period to the counter of the period in which it counts. It returns the
-// items that it has resolved: all, or those before one whose period depends on what they do.
+// resolvePeriods directs each check that has a period to the counter of the period in which it counts. It returns the items that it has
+// resolved. These are all items, unless one gives units back to a count for which an earlier item has proposed a period. The result
+// then ends before that item.
 func (l *Limiter) resolvePeriods(ctx context.Context, p *engine.InForce, items []*Item) []*Item {
 	var undecided []periodOf
 	for i, item := range items {

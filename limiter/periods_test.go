@@ -116,7 +116,8 @@ func TestChangingFlagsCauseFewWrites(t *testing.T) {
 			time.Sleep(200 * time.Millisecond)
 		}
 		synctest.Wait()
-		same(t, "writes", len(writes), 4)
+		// The first name and eight changes are written at once, and then one in about three seconds.
+		same(t, "writes", len(writes), 1+8+6)
 	})
 }
 

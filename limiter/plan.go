@@ -36,11 +36,12 @@ func (l *Limiter) planItem(p *engine.InForce, item *Item) error {
 		}
 	}
 	if err := p.Plan(plan, l.engine.Keys, item.Request, l.engine.Arrival(item.Method, item.Target)); err != nil {
-		if !item.isPreflight() && !isUnlistedMount(p.Policy, item.Request.Route) {
+		if !item.isPreflight() && !isUnlistedMount(p.Policy, item.Request) {
 			l.rejections.add(plan.Lack, item.Request.Action)
 		}
 		return err
 	}
+	item.policy = p.For(plan.Namespace)
 	if item.Target != "" && plan.PeriodsOrSlots {
 		if err := plan.FreeSlots(); err != nil {
 			return err
@@ -69,6 +70,20 @@ func (l *Limiter) blockedFor(plan *policy.Plan, from *policy.Caller) time.Durati
 }
 
 // runPlans runs one transaction for each request, which gives each check its outcome.
+//
+// Holders know nothing of notices, overage or usage lists, and a further message for these would cost a round trip. So the checks that
+// go to the holders are edited to do that work, too. But the verdict, the answer and the statistics expect one check and one outcome
+// for each bucket of the plan, at the bucket's index and under its true rule. So each edit is undone afterwards:
+//
+//   - addMarks inserts checks that read whether a threshold's notice has been sent. removeMarks takes them out, and keeps their values
+//     for [Limiter.notify].
+//   - liftLimits gives the highest limit to a period in shadow mode that has report or notify, because a holder counts no take beyond
+//     the limit. settleOverage restores the limit, and works out what it would have answered.
+//   - [Limiter.resolvePeriods] has already given the rule of a reported period a later end, so that the holder keeps the count for the
+//     usage list. endPeriods restores the true end.
+//
+// The order matters. watchThresholds needs the true limits, so it precedes liftLimits. addMarks copies the checks, so it follows
+// liftLimits. settleOverage uses the indexes of the plan, so it follows removeMarks.
 func (l *Limiter) runPlans(ctx context.Context, p *engine.InForce, b *Batch, items []*Item) {
 	b.txns = b.txns[:0]
 	b.watched = b.watched[:0]
@@ -77,6 +92,7 @@ func (l *Limiter) runPlans(ctx context.Context, p *engine.InForce, b *Batch, ite
 	for _, item := range items {
 		item.txn.Action = item.plan.Action
 		item.txn.Checks = item.plan.Checks
+		item.txn.Leading = item.plan.Leading
 		if item.isWatched() {
 			item.watchThresholds()
 			item.liftLimits()

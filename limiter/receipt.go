@@ -30,9 +30,9 @@ import (
 
 // Receipt is the part of a take's answer that later calls about the same request need.
 type Receipt struct {
-	ReservedAt string        // if a period has counted: it directs a charge or a refund to that period
-	Hold       string        // if slots are held: it releases or renews them
-	HoldFor    time.Duration // until the first of these slots frees itself
+	ReservedAt string        // ReservedAt is set if a period has counted. It directs a charge or a refund to that period.
+	Hold       string        // Hold is set if the take holds slots. It releases or renews them.
+	HoldFor    time.Duration // HoldFor is the time until the first of these slots frees itself.
 }
 
 // receipt returns the receipt of a take that was planned at that instant.

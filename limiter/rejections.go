@@ -11,10 +11,10 @@ import (
 
 // rejections counts the takes that were invalid because they lacked a value for a limit. Policies bound its size.
 type rejections struct {
-	counts sync.Map // of *atomic.Uint64, by policy.Lack
+	counts sync.Map // counts maps a policy.Lack to an *atomic.Uint64.
 }
 
-// add counts a request that has failed, if it is such a take.
+// add counts a request that has failed, if it is a take that lacks a value for a limit.
 func (r *rejections) add(lack policy.Lack, action string) {
 	isTake := action == "" || action == policy.Take.String()
 	if lack.Limit == "" || !isTake {
@@ -47,12 +47,13 @@ func (i *Item) isPreflight() bool {
 
 // isUnlistedMount reports whether a route such as "GET /api/*" falls to "*". The Go middleware asks for it if a nested mux
 // has no pattern for a request, which gets 404 in any case.
-func isUnlistedMount(p *policy.Policy, route string) bool {
-	if !strings.HasSuffix(route, "/*") {
+func isUnlistedMount(p *policy.Policy, req *policy.Request) bool {
+	ns, err := p.In(req.Namespace)
+	if err != nil || !strings.HasSuffix(req.Route, "/*") {
 		return false
 	}
-	_, pattern, _ := strings.Cut(route, " ")
-	_, isListed := p.Route(route)
-	_, isListedForAny := p.Route("ANY " + pattern)
+	_, pattern, _ := strings.Cut(req.Route, " ")
+	_, isListed := ns.Route(req.Route)
+	_, isListedForAny := ns.Route("ANY " + pattern)
 	return !isListed && !isListedForAny
 }

@@ -14,6 +14,7 @@ const (
 // Paths can contain IDs and secrets, so most segments become "*". A route name, which the API server
 // chooses, keeps its words and parameters. A client's path keeps only its first word after /api and /v1.
 func (i *Item) appendShape(dst []byte) []byte {
+	start := len(dst)
 	method, path := cmp.Or(i.Method, i.Request.Method), cmp.Or(i.Target, i.Request.Path)
 	isName := path == ""
 	if isName {
@@ -36,7 +37,7 @@ func (i *Item) appendShape(dst []byte) []byte {
 		if segment != "" && !(keep && isWord(segment, capitals)) {
 			segment = "*"
 		}
-		if dst = append(append(dst, segment...), '/'); len(dst) > maxShape {
+		if dst = append(append(dst, segment...), '/'); len(dst)-start > maxShape {
 			break
 		}
 		keep = isName || keep && (segment == "" || segment == "api" || len(segment) == 2 && segment[0] == 'v')

@@ -203,3 +203,14 @@ func TestNoRateIsExceededWhenRequestsGoAhead(t *testing.T) {
 		}
 	})
 }
+
+func TestCheckOfALongSpanAsksForASnapshot(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		l := s.Next()
+		for _, span := range []string{"23h", "24h"} {
+			c := limiter.Checks{Limits: []policy.Limit{{Key: "a", Limit: 5, Fixed: span, Cost: 1}}}
+			same(t, "error", l.Check(t.Context(), &c), nil)
+			same(t, "long after "+span, l.ChecksLongPeriods(), span == "24h")
+		}
+	})
+}

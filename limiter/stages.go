@@ -2,9 +2,14 @@ package limiter
 
 // The requests of a batch take each step together, which saves round trips. But some steps read what earlier requests
 // leave behind: a charge has the plan of the take before it, and a peek must find the share that this take has moved. So
-// a batch is decided in stages, and such a request begins a new one.
+// a batch is decided in stages, and such a request begins a new one. So does a request whose namespace has another on_unreachable.
 
-import "weir/leaky"
+import (
+	"slices"
+
+	"weir/leaky"
+	"weir/policy"
+)
 
 // nextStage returns the first of the items, and those after it that can take their steps together with it.
 func (b *Batch) nextStage(items []*Item) []*Item {
@@ -16,7 +21,8 @@ func (b *Batch) nextStage(items []*Item) []*Item {
 	for n, item := range items {
 		// Each action needs rounds of its own anyway.
 		sameAction := item.plan.Action == first.plan.Action && item.Request.Known == first.Request.Known
-		if !sameAction || b.windows.changedBy(item) {
+		sameLead := slices.Equal(item.leadingBuckets(), first.leadingBuckets()) // the executor takes these for all items first
+		if !sameAction || !sameLead || !item.policy.RunsLike(first.policy) || b.windows.changedBy(item) {
 			return items[:n]
 		}
 		b.windows.add(item)
@@ -24,8 +30,10 @@ func (b *Batch) nextStage(items []*Item) []*Item {
 	return items
 }
 
-// windowsInUse has the fingerprints in which the requests of a stage count, if their buckets have several windows. The
-// value says whether those requests leave the share where it is.
+func (i *Item) leadingBuckets() []*policy.Bucket { return i.plan.Buckets[:i.plan.Leading] }
+
+// windowsInUse has the fingerprints in which the requests of a stage count, if their buckets have several windows. A value is true if
+// those requests leave the spent share in the window where they find it, and false if they move it.
 type windowsInUse map[uint64]bool
 
 func (w *windowsInUse) add(item *Item) {

@@ -41,8 +41,8 @@ type catalogue map[string]*texts
 // texts holds the texts of one locale by key.
 type texts struct {
 	language language.Tag
-	plain    map[string]string
-	counted  map[string]map[string]string // by plural category, see pluralForm
+	plain    map[string]string            // plain has the texts that have one form.
+	counted  map[string]map[string]string // counted has the texts with a number, by key and then by the number's [pluralForm].
 }
 
 // loadCatalogue reads the embedded files, one for each locale, once.

@@ -21,8 +21,8 @@ func verdict(n int, wait func(i int) (_ time.Duration, refuses bool)) int {
 	return at
 }
 
-// refusalOf returns the verdict of a transaction. If its buckets count in order, the first exhausted one ends it.
-// A failure comes last, because an exhausted bucket refuses whatever that one would answer.
+// refusalOf returns the index of the check that a transaction reports as its refusal, or -1. With inOrder, it ignores the checks after
+// the first exhausted one. A check that has failed comes last, because an exhausted bucket refuses whatever that check would answer.
 func refusalOf(t *txn.Txn, inOrder bool) int {
 	if !t.Refused() {
 		return -1

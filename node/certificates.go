@@ -18,14 +18,14 @@ import (
 // certificates hold the node's own certificate and the authorities that it trusts. A reload
 // replaces both for new connections. A nil *certificates stands for plain TCP.
 type certificates struct {
-	member  string // URI in the certificate of every member of the cluster
+	member  string // member is the URI that the certificate of every member of the cluster has.
 	current atomic.Pointer[material]
 }
 
 // material is the content of the certificate files.
 type material struct {
 	own      tls.Certificate
-	ca       *x509.CertPool // of the nodes' certificates; nil: the nodes use plain TCP among themselves
+	ca       *x509.CertPool // ca has the authorities of the nodes' certificates. It is nil if the nodes use plain TCP among themselves.
 	expiries expiries
 }
 

@@ -9,8 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/gofrs/flock"
-
 	"weir/ring"
 	"weir/tests/kit/effort"
 )
@@ -42,7 +40,7 @@ func TestSlowDiskHoldsUpNeitherHandOverNorLeave(t *testing.T) {
 	defer other.Kill()
 	ctx := t.Context()
 	saves := 0
-	leaver.snapshot.last = func() error { // the disk answers when the node has left
+	leaver.storage.snapshots.last = func() error { // the disk answers when the node has left
 		saves++
 		return other.cluster.Await(ctx, func(v *ring.View) bool { return len(v.Members()) == 1 })
 	}
@@ -88,7 +86,6 @@ func TestStopClosesTheFilesAfterARegularSave(t *testing.T) {
 			steps = append(steps, "saved")
 			return nil
 		})
-		s.lock = flock.New(path)
 		s.close = func() error {
 			steps = append(steps, "closed")
 			return nil
@@ -96,7 +93,7 @@ func TestStopClosesTheFilesAfterARegularSave(t *testing.T) {
 		s.start()
 		time.Sleep(snapshotEvery)
 		synctest.Wait()
-		err := s.stop(stopWait)
+		err := (&storage{snapshots: s}).closeChangeLog(stopWait)
 		same(t, "steps", fmt.Sprint(steps, err), "[saved closed] <nil>")
 		time.Sleep(time.Second)
 	})

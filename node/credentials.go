@@ -12,13 +12,13 @@ import (
 
 // CredentialFiles are paths of files. An empty path means that there is no such file.
 type CredentialFiles struct {
-	Secret      string // shared by all nodes of a cluster, see [NewSecret]
-	Tokens      string // of callers; the front defines the format
-	Certificate string // PEM; the listeners for HTTP and admin use TLS if it is given
-	Key         string // of the certificate, PEM
-	CA          string // authorities of the nodes' certificates, PEM; nodes use TLS among themselves if it is given
+	Secret      string // Secret is the file that all nodes of a cluster share. [NewSecret] returns the text for a new one.
+	Tokens      string // Tokens has the tokens of callers. The front defines the format.
+	Certificate string // Certificate is in PEM. If it is given, the listeners for HTTP and admin use TLS.
+	Key         string // Key is the key of the certificate, in PEM.
+	CA          string // CA has the authorities of the nodes' certificates, in PEM. If it is given, the nodes use TLS among themselves.
 
-	WebhookSecret string // signs webhooks; a whsec_ secret on each line
+	WebhookSecret string // WebhookSecret has the secrets that sign webhooks, with a whsec_ secret on each line.
 }
 
 // paths returns the paths by the names that ConfigError uses.

@@ -5,27 +5,23 @@ import (
 	"math"
 )
 
-func (n *Node) saveEstimates() error {
-	return n.cluster.Disk().SaveEstimates(n.config.Snapshot, n.cluster.Room().Estimates())
-}
-
-// loadEstimates only logs a failure, because a fail-over loses as much.
-func (n *Node) loadEstimates() {
-	if err := n.cluster.Disk().LoadEstimates(n.config.Snapshot, n.cluster.Room().Estimates()); err != nil {
-		n.log.Warn("cannot load the estimates, so keys that had no room get their limits once more",
-			"file", n.config.Snapshot+".estimates", "error", err, "hint", "the next save replaces the file; if this recurs, check the disk")
-	}
-}
-
 // describeEstimates returns the text of the fault that the node estimates, or "" if it does not.
 func (n *Node) describeEstimates() string {
-	percent := math.Round(100 * n.cluster.WrongShare())
-	if n.cluster.Room().Estimates().Bytes() == 0 && percent == 0 {
+	wrong := n.cluster.EstimateErrors()
+	if n.cluster.Room().Estimates().Bytes() == 0 && wrong.Exhausted == 0 {
 		return ""
 	}
-	share := "under 1 %"
-	if percent > 0 {
-		share = fmt.Sprintf("about %.0f %%", percent)
+	describe := func(share float64) string {
+		if share < 0.01 {
+			return "under 1 %"
+		}
+		return fmt.Sprintf("about %.0f %%", math.Round(100*share))
 	}
-	return "estimates the counts of keys that had no room, and wrongly refuses " + share + " of new keys"
+	text := "estimates the counts of keys that had no room. The estimates wrongly take at least a third of the limit from " +
+		describe(wrong.Inflated) + " of new keys, and all of it from " + describe(wrong.Exhausted)
+	if wrong.ForgottenRefunds > 0 {
+		text += fmt.Sprintf(". They have had no room for %d of their refunds, so keys that rely on refunds may be locked out",
+			wrong.ForgottenRefunds)
+	}
+	return text
 }

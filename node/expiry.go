@@ -18,8 +18,8 @@ const utc = "2006-01-02 15:04:05 UTC"
 // expiry is the end of a certificate that this node depends on.
 type expiry struct {
 	at        time.Time
-	notice    time.Duration // how long before that it is a fault
-	authority bool
+	notice    time.Duration // notice is how long before the end the node begins to report a fault.
+	authority bool          // authority is true for an authority in the CA file, and false for a certificate in the node's own chain.
 }
 
 // expiryOf gives a short-lived certificate a sixth of its lifetime as notice, so that a regular renewal comes before the fault.

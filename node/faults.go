@@ -3,7 +3,10 @@ package node
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 
+	"weir/internal/english"
 	"weir/internal/faults"
 	"weir/internal/timing"
 	"weir/ring"
@@ -32,6 +35,11 @@ func (n *Node) setVaryingFault(kind faults.Kind, text string) {
 	n.setFault(kind, text)
 }
 
+// joinFaults returns one text for several faults of the same kind, each of which may be empty.
+func joinFaults(texts ...string) string {
+	return strings.Join(slices.DeleteFunc(slices.Clone(texts), func(text string) bool { return text == "" }), ". It also ")
+}
+
 // reportFault puts a fault on the board and logs it. The text continues the name of the node.
 func (n *Node) reportFault(kind faults.Kind, text string) {
 	n.cluster.Faults().Report(kind, text, n.config.Now())
@@ -48,12 +56,24 @@ func (n *Node) check(ctx context.Context) {
 	n.checkLoss()
 	n.checkCapacity()
 	n.checkLoad()
-	n.checkRecords()
+	n.checkNamespaces()
+	n.checkInMemory()
+	n.storage.checkRecords()
+	n.checkDismissible()
 	n.checkBounds()
 	n.checkOverrides()
 	n.checkWebhook()
 	n.checkClock(ctx)
 	n.checkPeriods()
+}
+
+// checkDismissible updates the faults about lost records and replaced quotas, which weir dismiss ends. Before the node has the
+// records of its peers, it cannot know whether they supply lost ones, or have a dismissal.
+func (n *Node) checkDismissible() {
+	if n.hasArrived.Load() {
+		n.storage.checkLostRecords(n.limiter.Engine().LacksRecords())
+		n.checkReplacedQuotas()
+	}
 }
 
 // overloaded is true while calls wait long in the front's queue, and a little longer, so that it does not flap.
@@ -65,6 +85,16 @@ func (n *Node) checkLoad() {
 		text = "is overloaded, so calls wait for their turn, and may time out. Add CPUs, or nodes unless there is a primary"
 	}
 	n.setFault(faults.Overloaded, text)
+}
+
+// checkNamespaces reports a fault while calls reach no namespace. Callers choose a part of its text, so the log has only the first.
+func (n *Node) checkNamespaces() {
+	text := ""
+	if mistakes := n.limiter.Engine().Misdirected(); len(mistakes) > 0 {
+		text = "has rejected calls " + english.List(mistakes, "and") + " within the last minute, so an application fails its requests. " +
+			"Correct its token or the /ns/NAME in its address of weir, or add the namespace's file"
+	}
+	n.setVaryingFault(faults.Namespace, text)
 }
 
 // checkPeriods warns once of long periods that callers bring along.

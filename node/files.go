@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weir/internal/faults"
+	"weir/policy/file"
 )
 
 // readTimeout is how long a node waits for a file that it has read before. weir reload waits a second longer.
@@ -20,9 +21,9 @@ var errStopping = errors.New("this node stops")
 // background runs a call that may hang for ever, as on a mount whose server is gone. No such call can be canceled, so only
 // one runs at a time. It is not safe for concurrent use.
 type background[T any] struct {
-	latest  T      // result
-	pending chan T // nil unless a call runs, or its result waits
-	late    bool   // a call has timed out, and none has ended in time since
+	latest  T      // latest is the latest result that begin or get has received. The owner may set an initial one.
+	pending chan T // pending delivers the result of the last call. It is nil unless that call runs, or its result waits.
+	late    bool   // late is true if a call has timed out, and none has ended in time since.
 }
 
 // begin starts the call, unless the last one still runs. It reports whether it did.
@@ -60,12 +61,15 @@ func (b *background[T]) get(ctx context.Context, call func() T) T {
 type reading struct {
 	files map[string][]byte
 	err   error
+
+	// folder has the same files if they are a folder of policies.
+	folder file.Folder
 }
 
 // source is a file or a directory of a fileSet.
 type source struct {
 	path string
-	read func() (map[string][]byte, error)
+	read func() reading
 	background[reading]
 }
 
@@ -75,14 +79,26 @@ type fileSet struct {
 	kind    faults.Kind
 	sources []*source
 
-	hanging, refusal string // the parts of the fault
+	// hanging and refusal are the parts of the fault's text, about files that do not answer and about missing or invalid ones.
+	// Each is empty while the node reports no such files.
+	hanging, refusal string
 }
 
 // add adds a source with its content at the start, unless the path is empty.
-func (s *fileSet) add(path string, current map[string][]byte, read func() (map[string][]byte, error)) {
+func (s *fileSet) add(path string, current map[string][]byte, read func() (map[string][]byte, error)) *source {
+	return s.addSource(path, reading{files: current}, func() reading {
+		files, err := read()
+		return reading{files: files, err: err}
+	})
+}
+
+// addSource is add for any reading. It returns the source, which stays empty if the path is.
+func (s *fileSet) addSource(path string, current reading, read func() reading) *source {
+	from := &source{path, read, background[reading]{latest: current}}
 	if path != "" {
-		s.sources = append(s.sources, &source{path, read, background[reading]{latest: reading{files: current}}})
+		s.sources = append(s.sources, from)
 	}
+	return from
 }
 
 // read returns the files of all sources.
@@ -90,10 +106,7 @@ func (s *fileSet) read() (map[string][]byte, error) {
 	all := make(map[string][]byte)
 	var first error
 	for _, from := range s.sources {
-		got := from.get(s.node.reloading, func() reading {
-			files, err := from.read()
-			return reading{files, err}
-		})
+		got := from.get(s.node.reloading, from.read)
 		s.checkHanging()
 		maps.Copy(all, got.files)
 		if first == nil {

@@ -31,7 +31,7 @@ type Front interface {
 // Listeners are the ports of a front, with TLS if the node has a certificate.
 type Listeners struct {
 	HTTP, Admin net.Listener
-	Envoy       net.Listener // nil unless Config.Envoy is set
+	Envoy       net.Listener // Envoy is nil unless Config.Envoy is set.
 }
 
 // noFront is the front of a node that only its own program uses.

@@ -16,11 +16,11 @@ const returnsWithin = 10 * time.Minute
 
 // attendance notices missing members. A view alone cannot, because it does not list those that have left.
 type attendance struct {
-	mu         sync.Mutex
-	boots      []uint64  // of the active members, when none was missing
-	completeAt time.Time // when that was
+	mu         sync.Mutex // mu protects boots and completeAt.
+	boots      []uint64   // boots has the Boot of each member that was active at the last look that found no member missing.
+	completeAt time.Time  // completeAt is when boots was last set, by Config.Now.
 
-	departed atomic.Bool // one of them has left since the last review
+	departed atomic.Bool // departed is true if a member in boots has left or restarted since the last review.
 }
 
 // review reports whether a member is missing, or has restarted since the previous call.
@@ -54,7 +54,7 @@ func (a *attendance) misses(view *ring.View, now time.Time) bool {
 
 // forecast caches the result of growthWithoutOne, which places all partitions once for each member.
 type forecast struct {
-	digest uint64 // of the view
+	digest uint64 // digest identifies the view for which growth was computed.
 	growth float64
 }
 

@@ -168,7 +168,7 @@ func TestClusterIsNotJudgedAsIfItLostASecondNode(t *testing.T) {
 	}
 	for p := range uint32(ring.Partitions) {
 		check := leaky.Check{Partition: p, Fingerprint: 2, Rule: dailyRule(t, leaky.Bucket), Cost: 1}
-		take := txn.Round{Action: leaky.Take, Options: txn.Options{OnUnreachable: txn.Allow}}
+		take := txn.Round{Action: leaky.Take, OnUnreachable: txn.Allow}
 		a.cluster.NewStore().Decide(ctx, [][]leaky.Check{{check}}, take)
 	}
 	expect("a single node", 1, false)

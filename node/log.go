@@ -21,7 +21,7 @@ func throttled(log *slog.Logger) *slog.Logger {
 type throttle struct {
 	slog.Handler
 	recent *recent
-	about  subject // from WithAttrs
+	about  subject // about is the subject that the attributes of WithAttrs name. A line's own attributes take precedence.
 }
 
 const (
@@ -32,15 +32,17 @@ const (
 // subject is the node, bucket or host that a line is about.
 type subject struct {
 	name string
-	peer bool // it may be a stranger
+	peer bool // peer is true if name is the host of a peer, which may be a stranger.
 }
 
 type origin struct{ message, name string }
 
 // recent counts the lines of this minute and of the last one with any.
 type recent struct {
-	mu            sync.Mutex
-	since         time.Time
+	mu    sync.Mutex // mu protects the other fields.
+	since time.Time  // since is when the current minute began, by the times of the log's records.
+	// lines has the counts of the current minute. before has those of the last minute with any lines, which may be long ago.
+	// Both include the lines that were left out.
 	lines, before map[origin]int
 }
 

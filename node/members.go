@@ -45,7 +45,8 @@ func (n *Node) describeMembers() string {
 	seen, expected := n.cluster.Expected()
 	switch {
 	case self.State == ring.Joining && seen < expected:
-		return describeSearch(fmt.Sprintf("sees %d of %d expected members, so it does not decide yet", seen, expected), self.Gossip, errs)
+		fault := fmt.Sprintf("sees %d of %d expected members, so it does not decide yet. Start the others, or lower --expect", seen, expected)
+		return describeSearch(fault, self.Gossip, errs)
 	case self.State == ring.Joining && seen > 1:
 		return describeUnreachable(n.cluster.Status().Unreachable, seen-1)
 	case n.ring.Alone():

@@ -10,32 +10,37 @@ import (
 
 	"weir/internal/records/recordfile"
 	"weir/internal/storage/atomicfile"
-	"weir/internal/storage/changelog"
+	"weir/internal/storage/statefiles"
 )
 
-// sideFiles are the suffixes of the files beside a snapshot. A merge can add a damaged copy, so those come last.
-var sideFiles = []string{".changes", ".records", ".changes" + changelog.DamagedSuffix, ".records" + recordfile.DamagedSuffix}
-
-// moveSideFiles moves the files that releases up to 0.9 kept beside a link to its target, whose lock must be held.
-// After a crash, the next start completes the move.
-func (n *Node) moveSideFiles(link string) error {
-	if isOtherFile(link+".lock", n.config.Snapshot+".lock") {
-		lock, err := lockSnapshot(link)
+// moveSideFiles moves the files that releases up to 0.9 kept beside a link to the link's target. It does nothing if the
+// configured snapshot is no link. After a crash, the next start completes the move.
+func (s *storage) moveSideFiles(configured statefiles.Paths, now func() time.Time) error {
+	if configured == s.paths {
+		return nil
+	}
+	if isOtherFile(configured.Lock, s.paths.Lock) {
+		lock, err := lockFiles(configured)
 		if err != nil {
 			return err
 		}
 		defer lock.Close()
 		defer os.Remove(lock.Path())
 	}
-	for _, suffix := range sideFiles {
-		from, to := link+suffix, n.config.Snapshot+suffix
+	for _, move := range [][2]string{
+		{configured.Changes, s.paths.Changes},
+		{configured.Records, s.paths.Records},
+		{configured.DamagedChanges, s.paths.DamagedChanges}, // a merge can add a damaged copy, so those come last
+		{configured.DamagedRecords, s.paths.DamagedRecords},
+	} {
+		from, to := move[0], move[1]
 		if !isOtherFile(from, to) {
 			continue
 		}
 		var err error
 		switch {
-		case suffix == ".records" && !modified(to).IsZero():
-			err = recordfile.Merge(to, from, n.config.Now)
+		case to == s.paths.Records && !modified(to).IsZero():
+			err = recordfile.Merge(to, from, now)
 		case modified(to).After(modified(from)):
 			continue // two change logs cannot merge, and only the later one can continue the snapshot
 		default:
@@ -45,7 +50,7 @@ func (n *Node) moveSideFiles(link string) error {
 			return fmt.Errorf("cannot move %s to %s: %w", from, to, err)
 		}
 		_ = os.Remove(from) // if its directory is read-only, the next start finds nothing new in it
-		n.log.Info("moved a file to the target of the snapshot's link", "from", from, "to", to)
+		s.log.Info("moved a file to the target of the snapshot's link", "from", from, "to", to)
 	}
 	return nil
 }

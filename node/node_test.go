@@ -49,7 +49,7 @@ func TestNodeWithoutFrontDecidesForItsProgram(t *testing.T) {
 	}
 	for i, want := range []bool{true, true, false} {
 		check := leaky.Check{Partition: 7, Fingerprint: 7, Rule: rule, Cost: 1}
-		take := txn.Round{Action: leaky.Take, Options: txn.Options{OnUnreachable: txn.Allow}}
+		take := txn.Round{Action: leaky.Take, OnUnreachable: txn.Allow}
 		out := n.Cluster().NewStore().Decide(t.Context(), [][]leaky.Check{{check}}, take)
 		if got := out[0].Results[0].Allowed; got != want || out[0].Degraded {
 			t.Errorf("take %d: allowed %t, degraded %t; want allowed %t", i+1, got, out[0].Degraded, want)

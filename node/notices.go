@@ -128,11 +128,24 @@ func describeWebhook(s webhook.Stats, waited time.Duration, now time.Time) strin
 	return strings.Join(problems, ". It ")
 }
 
-// closeWebhook tries to deliver the queued events in the time that is left.
-func (n *Node) closeWebhook(ctx context.Context) {
-	if n.webhook != nil {
-		ctx, cancel := context.WithTimeout(ctx, min(lastDeliveries, left(ctx)/4*3))
-		defer cancel()
-		n.webhook.Close(ctx)
+// closeWebhook tries to deliver the queued notices in the time that is left, and saves the others if the node has files.
+func (n *Node) closeWebhook(ctx context.Context) error {
+	if n.webhook == nil {
+		return nil
 	}
+	delivering, cancel := context.WithTimeout(ctx, min(lastDeliveries, left(ctx)/4*3))
+	defer cancel()
+	undelivered := n.webhook.Close(delivering)
+	if n.storage == nil || !n.storage.hasFiles() {
+		n.webhook.DropAtStop(undelivered)
+		return nil
+	}
+	if err := n.storage.saveNotices(undelivered, timeForAFile(ctx)); err != nil {
+		n.webhook.DropAtStop(undelivered)
+		return fmt.Errorf("the undelivered notices were not written: %w", err)
+	}
+	if len(undelivered) > 0 {
+		n.log.Info("this node will send the undelivered notices after its next start", "file", n.storage.paths.Notices, "notices", len(undelivered))
+	}
+	return nil
 }

@@ -20,20 +20,24 @@ import (
 // checkEvery is how often a node looks for changed files and for faults.
 const checkEvery = 2 * time.Second
 
+// settleTime is how long changed files must stay the same before a node applies them unasked. An editor may write a file in
+// several pieces, and the first ones can be valid by themselves.
+const settleTime = 250 * time.Millisecond
+
 // reloader applies files again when they change. If one of them is invalid, all of the last valid
 // ones stay in force.
 type reloader struct {
-	paths  map[string]string // by the field of a ConfigError, for messages
+	paths  map[string]string // paths has the path of each file by the Field of its ConfigError, for messages.
 	read   func() (files map[string][]byte, err error)
 	apply  func(files map[string][]byte) (warnings []file.Problem, err error)
-	refuse func(problem string) // handles missing and invalid files
-	files  *fileSet             // behind read; may be nil
+	refuse func(problem string) // refuse reports missing and invalid files.
+	files  *fileSet             // files is the set whose files read returns. It may be nil.
 
-	mu       sync.Mutex
-	applied  map[string][]byte // the files in force
-	refused  map[string][]byte // the last files that failed, nil if one could not be read
-	failures int               // of these, in a row
-	invalid  file.Errors       // of these, if they cannot be parsed
+	mu       sync.Mutex        // mu protects the fields below, and is held during a whole reload.
+	applied  map[string][]byte // applied has the files in force.
+	refused  map[string][]byte // refused has the last files that failed. It is nil if one of them could not be read.
+	failures int               // failures counts the refused files' failures in a row. A forced one sets it to 2, and a success to 0.
+	invalid  error             // invalid is the error of the refused files if they cannot be parsed, and otherwise nil.
 }
 
 // readFiles returns the contents of files by name. It omits those without a path.
@@ -59,12 +63,24 @@ func (r *reloader) reload(force bool) (warnings []file.Problem, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	files, err := r.read()
+	if !force && err == nil && r.isNew(files) {
+		first := files
+		time.Sleep(settleTime)
+		if files, err = r.read(); err == nil && !maps.EqualFunc(files, first, bytes.Equal) {
+			return nil, nil // the next check reads them again
+		}
+	}
 	if errors.Is(err, errStopping) {
 		return nil, err
 	}
 	stale := r.files.stale()
 	warnings, err = r.update(files, err, force && stale == nil)
 	return warnings, cmp.Or(stale, err)
+}
+
+// isNew reports whether the files are neither in force nor known to be refused. The caller must hold mu.
+func (r *reloader) isNew(files map[string][]byte) bool {
+	return !maps.EqualFunc(files, r.applied, bytes.Equal) && !maps.EqualFunc(files, r.refused, bytes.Equal)
 }
 
 // update handles the result of a read. The caller must hold mu.
@@ -80,12 +96,19 @@ func (r *reloader) update(files map[string][]byte, readErr error, force bool) (w
 			warnings, err = r.apply(files)
 		}
 	}
-	if r.invalid = nil; files != nil {
-		r.invalid, _ = errors.AsType[file.Errors](err)
+	if err != nil {
+		r.noteFailure(files, err, force)
+		return warnings, err
 	}
-	if err == nil {
-		r.applied, r.failures = files, 0
-		return warnings, nil
+	r.applied, r.failures, r.invalid = files, 0, nil
+	return warnings, nil
+}
+
+// noteFailure remembers files that have failed, and reports them. The caller must hold mu.
+func (r *reloader) noteFailure(files map[string][]byte, err error, force bool) {
+	r.invalid = nil
+	if files != nil && isParseError(err) {
+		r.invalid = err
 	}
 	if !maps.EqualFunc(files, r.refused, bytes.Equal) {
 		r.refused, r.failures = files, 0
@@ -96,7 +119,13 @@ func (r *reloader) update(files map[string][]byte, readErr error, force bool) (w
 		r.failures = 2
 		r.refuse(r.explain(err))
 	}
-	return warnings, err
+}
+
+// isParseError reports whether the same files would cause the error again.
+func isParseError(err error) bool {
+	_, ofFile := errors.AsType[file.Errors](err)
+	_, ofFolder := errors.AsType[file.Refusals](err)
+	return ofFile || ofFolder
 }
 
 // explain returns an error in one line, with the path of the file.

@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"weir/internal/faults"
 	"weir/policy/file"
@@ -41,7 +43,7 @@ func TestPolicyFileIsReadWhenItChanges(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	policy := n.newPolicyReloader(Config{PolicyFile: path}, nil)
+	policy := n.newPolicyReloader(Config{PolicyFile: path, Policy: n.limiter.Policy()}, nil)
 	looks := func(times int, want string) {
 		t.Helper()
 		for range times {
@@ -112,4 +114,29 @@ func TestInvalidPolicyIsParsedOnce(t *testing.T) {
 		_, _ = r.reload(false)
 	}
 	same(t, "parsed and refused", fmt.Sprint(parsed, refused), "2 2")
+}
+
+func TestHalfWrittenFileIsNotApplied(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		var applied []string
+		r := reloader{
+			read: func() (map[string][]byte, error) { // an editor adds a piece every 200 ms
+				const whole = "abcdef"
+				pieces := 1 + int(time.Since(began)/(200*time.Millisecond))
+				return map[string][]byte{"": []byte(whole[:min(pieces, len(whole))])}, nil
+			},
+			apply: func(files map[string][]byte) ([]file.Problem, error) {
+				applied = append(applied, fmt.Sprint(string(files[""]), " at ", time.Since(began)))
+				return nil, nil
+			},
+		}
+		_, _ = r.reload(true)
+		time.Sleep(300 * time.Millisecond)
+		for range 3 {
+			_, _ = r.reload(false)
+			time.Sleep(checkEvery)
+		}
+		same(t, "applied", fmt.Sprint(applied), "[a at 0s abcdef at 2.8s]")
+	})
 }

@@ -16,8 +16,8 @@ import (
 
 // secret authenticates the nodes of a cluster to each other.
 type secret struct {
-	hashKey [16]byte   // of the keyed hash that names buckets; never changes
-	keys    [][32]byte // the node uses the first and accepts all
+	hashKey [16]byte   // hashKey is the key of the hash that names buckets. It never changes.
+	keys    [][32]byte // keys has at least one key. The node uses the first, and accepts all.
 }
 
 // NewSecret returns the text of a secret file with random keys. All nodes of a cluster

@@ -2,8 +2,9 @@ package node
 
 import (
 	"context"
-	"os"
 	"time"
+
+	"weir/internal/storage/statefiles"
 )
 
 // smallLog is the size of a change log that is not worth an early snapshot.
@@ -15,7 +16,7 @@ func (s *snapshots) saveWhenDue() func(context.Context) {
 	last := time.Now()
 	var err error
 	var inflated background[bool]
-	isInflated := func() bool { return sizeOf(s.path+".changes") > max(smallLog, 2*sizeOf(s.path)) }
+	isInflated := func() bool { return sizeOf(statefiles.Beside(s.path).Changes) > max(smallLog, 2*sizeOf(s.path)) }
 	return func(ctx context.Context) {
 		isUrgent := err == nil && inflated.get(ctx, isInflated)
 		if ctx.Err() != nil {
@@ -26,12 +27,4 @@ func (s *snapshots) saveWhenDue() func(context.Context) {
 			last = time.Now()
 		}
 	}
-}
-
-func sizeOf(path string) int64 {
-	info, err := os.Stat(path)
-	if err != nil {
-		return 0
-	}
-	return info.Size()
 }

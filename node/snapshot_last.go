@@ -9,10 +9,11 @@ import (
 // lastSave is a save of a node that stops. If the disk is slow, the node leaves meanwhile.
 type lastSave struct {
 	snapshots *snapshots
-	pending   <-chan error // nil once the save has ended
-	changes   <-chan error // of a write of changes that began with it; may be nil
-	estimates <-chan error // likewise
-	err       error
+	pending   <-chan error // pending delivers the result of the save. It is nil once wait has received that, or if the node saves nothing.
+	changes   <-chan error // changes delivers the result of the write of changes that began with the save. It is nil if none began.
+	// estimates delivers the result of the write of approximate counts that began with the save. It is nil if none began.
+	estimates <-chan error
+	err       error // err is the result of the save, or the context's error if wait has given up while the save is pending.
 }
 
 // saveLast ends the regular saves, and begins to write the whole snapshot.
@@ -73,7 +74,8 @@ func (l *lastSave) finishEstimates(ctx context.Context) error {
 	return nil
 }
 
-// finishSnapshot takes a snapshot that is only late for no error, if the change log is complete.
+// finishSnapshot waits for the snapshot, and returns its error. A snapshot that is only late is no error if the change log is
+// complete.
 func (l *lastSave) finishSnapshot(ctx context.Context) error {
 	l.wait(ctx)
 	if l.err == nil {

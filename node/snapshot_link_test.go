@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weir/internal/records"
+	"weir/internal/storage/statefiles"
 )
 
 // linked is a snapshot that is a relative link into a volume. The link dangles at first.
@@ -114,7 +115,7 @@ func TestOlderChangeLogBesideLinkReplacesNothing(t *testing.T) {
 func TestLinkedSnapshotIsLockedInBothPlaces(t *testing.T) {
 	l := newLinked(t)
 	for _, path := range []string{l.link, l.target} { // release 0.9 locks the first
-		lock, err := lockSnapshot(path)
+		lock, err := lockFiles(statefiles.Beside(path))
 		l.must(err)
 		_, err = openAlone(t, Config{Snapshot: l.link})
 		if want := filepath.Base(path) + " is in use by another node"; !strings.Contains(fmt.Sprint(err), want) {

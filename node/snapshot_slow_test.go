@@ -47,7 +47,7 @@ func TestChangesThatStayUnwrittenAreAFault(t *testing.T) {
 			}
 			s.start()
 			time.Sleep(time.Minute)
-			same(t, "stopping", fmt.Sprint(s.stop(stopWait)), "<nil>")
+			s.stop()
 			same(t, fmt.Sprint("begin and end of the fault with ", c.changes), fmt.Sprint(turns), c.want)
 		})
 	}
@@ -60,7 +60,7 @@ func TestOnlyNodeWritesOneSnapshotWhenItStops(t *testing.T) {
 		t.Fatal(err)
 	}
 	saves := 0
-	n.snapshot.last = func() error {
+	n.storage.snapshots.last = func() error {
 		saves++
 		return nil
 	}

@@ -30,7 +30,7 @@ func take(t *testing.T, n *Node) (allowed bool) {
 		t.Fatal(err)
 	}
 	check := leaky.Check{Partition: 7, Fingerprint: 7, Rule: rule, Cost: 1}
-	take := txn.Round{Action: leaky.Take, Options: txn.Options{OnUnreachable: txn.Allow}}
+	take := txn.Round{Action: leaky.Take, OnUnreachable: txn.Allow}
 	out := n.Cluster().NewStore().Decide(t.Context(), [][]leaky.Check{{check}}, take)
 	return out[0].Results[0].Allowed
 }
@@ -178,9 +178,7 @@ func TestSnapshotThatCannotBeSavedIsAFault(t *testing.T) {
 		s := stubSnapshots(path, &reported, full, good, slow)
 		s.start()
 		time.Sleep(140 * time.Second)
-		if err := s.stop(stopWait); err != nil {
-			t.Error(err)
-		}
+		s.stop()
 		const (
 			begin = "cannot save its counts to /var/lib/weir/snapshot: "
 			end   = ". If all nodes stop, later counts are lost. Fix the disk or free some space; the node tries again every 30s"

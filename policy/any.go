@@ -29,19 +29,19 @@ func findRivals(routes []*Route) map[rival]*Route {
 }
 
 // routeOfAnyMethod returns the route for a name such as "POST /help/*" if the policy lists "ANY /help/*".
-func (p *Policy) routeOfAnyMethod(name string) (*Route, bool) {
-	if p.rivals == nil {
+func (ns *Namespace) routeOfAnyMethod(name string) (*Route, bool) {
+	if ns.rivals == nil {
 		return nil, false
 	}
 	method, path, _ := strings.Cut(name, " ")
-	route, ok := p.routeNamed[string(append(append(make([]byte, 0, 256), AnyMethod+" "...), path...))]
+	route, ok := ns.routeNamed[string(append(append(make([]byte, 0, 256), AnyMethod+" "...), path...))]
 	if !ok {
 		return nil, false
 	}
 	method = strings.ToUpper(method)
-	named := p.rivals[rival{method, route.Path}]
+	named := ns.rivals[rival{method, route.Path}]
 	if named == nil && method == "HEAD" {
-		named = p.rivals[rival{"GET", route.Path}]
+		named = ns.rivals[rival{"GET", route.Path}]
 	}
 	if named != nil {
 		return named, named.Path == route.Path // otherwise its parameters have other names than the request's

@@ -30,7 +30,15 @@ var shortenedEnd = regexp.MustCompile(cutMark + `[0-9a-f]{16}$`)
 func (p *Policy) IsShortened(param, value string) bool {
 	isFull := maxValue-utf8.UTFMax < len(value) && len(value) <= maxValue
 	isInPath := func(r *Route) bool { return r.HasParam(param) }
-	return isFull && shortenedEnd.MatchString(value) && slices.ContainsFunc(p.Routes, isInPath)
+	if !isFull || !shortenedEnd.MatchString(value) {
+		return false
+	}
+	for ns := range p.Namespaces() {
+		if slices.ContainsFunc(ns.Routes, isInPath) {
+			return true
+		}
+	}
+	return false
 }
 
 // NameChecker returns a function that reports whether requests can reach a counter that has a name. They cannot if a node

@@ -19,9 +19,9 @@ import (
 // Descriptor is one of the things that a gateway says about a request, such as its user or its path.
 type Descriptor struct {
 	Entries []Entry
-	Action  leaky.Action // Take, Charge or Refund
+	Action  leaky.Action // Action is Take, Charge or Refund.
 	Hits    int64
-	Own     *leaky.Rule // from [Unit.Rule]; replaces the domain's rule with all its settings
+	Own     *leaky.Rule // Own is a result of [Unit.Rule] that replaces the domain's rule with all its settings. It may be nil.
 }
 
 // Entry is a part of a descriptor.
@@ -37,8 +37,8 @@ func (e Entry) label() string {
 
 // DescriptorPlan says how a descriptor is decided. If it is zero, no limit applies.
 type DescriptorPlan struct {
-	Rule  *DescriptorRule // nil if the descriptor has its own limit
-	Check leaky.Check     // zero if the rule is unlimited
+	Rule  *DescriptorRule // Rule is nil if the descriptor has its own limit.
+	Check leaky.Check     // Check is zero if the rule is unlimited.
 }
 
 // Counts reports whether the descriptor has a bucket.
@@ -84,7 +84,7 @@ func (p *Policy) ownCheck(keys Keys, domain string, d *Descriptor, replaced *Des
 
 // descriptorCheck returns the check of a descriptor. matched may be nil.
 //
-// Clients can invent any number of values, so these buckets use the room for callers without account.
+// Clients can invent any number of values, so these buckets use the capacity for callers without account.
 func (k Keys) descriptorCheck(domain string, d *Descriptor, matched *DescriptorRule, rule leaky.Rule, formerWindow time.Duration) leaky.Check {
 	var room [512]byte
 	key := appendPart(appendPart(room[:0], "descriptor"), domain)

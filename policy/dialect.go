@@ -4,7 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
-	"iter"
+	"maps"
 	"slices"
 	"time"
 
@@ -15,66 +15,78 @@ import (
 // The built-in policy follows the conventions of a chat API: keyed_by, placeholders in the names of buckets, and
 // special treatment of webhooks. This file turns them into properties that every bucket and route has.
 
-// keying says how a bucket's key treats a request.
+// keying says how a bucket's key treats a request. [keyingOf] derives it once, so that requests need not.
 type keying struct {
-	rank          uint8           // buckets of a route count in the order of their ranks
-	optional      bool            // a request that lacks a part skips the bucket
-	needsCaller   bool            // a request without account and address is forbidden
-	ofCaller      bool            // the bucket is a caller's own, so only accounts have plans
-	ofAccount     bool            // its key contains the account
-	params        []string        // those of its key, and then its placeholders
-	shape         uint64          // see names.Fields.Bucket
-	nameHash      uint64          // see leaky.Penalty.Bucket
-	windows       []time.Duration // see Bucket.keyWindows
-	ordinary      choice          // for a request without flags, limits and overrides
-	byCallerAlone bool
-	anonymousOnly bool
+	// rank orders a route's buckets for a request that can wait. It is 2 for an enforced bucket with Wait, or else 1 with [ByEmail],
+	// or else 0.
+	rank        uint8
+	optional    bool     // optional is true if a request that lacks a part of the key skips the bucket.
+	needsCaller bool     // needsCaller forbids a request with neither account nor address, except in shadow mode.
+	ofCaller    bool     // ofCaller is true if Key contains the caller, or is nil. Only the flags of an account then count.
+	ofAccount   bool     // ofAccount is true if the key can contain the account, so that the account's overrides apply.
+	params      []string // params has the params of the key, followed by the other placeholders of the name.
+
+	// shape is the hash of the bucket's name, key and length, by which names refer to it. It is 0 without a period.
+	shape    uint64
+	nameHash uint64 // nameHash is the hash of the bucket's name, for the field Bucket of its penalties.
+
+	// windows has the windows in the keys of the bucket's plans, its own first. It is nil if all plans have the same.
+	windows       []time.Duration
+	ordinary      choice // ordinary is the limit of a request without flags, limits and overrides.
+	byCallerAlone bool   // byCallerAlone is true if the caller is the only part of the key.
+	anonymousOnly bool   // anonymousOnly is true if the key has the part anonymous, so that accounts skip the bucket.
+
+	// namesNoCaller is true if the key has only params and the route, so that several callers spend one count.
+	namesNoCaller bool
 }
 
-// translate recognizes the chat API by two conventions that no other API shares. Its contract forbids unknown
-// callers even on routes that count nothing, and has a peek report the refusal that a take would.
-func (p *Policy) translate(routes []*Route) {
-	isChat := p.Global != nil && !p.KeepSessions && slices.ContainsFunc(p.Buckets, func(b *Bucket) bool { return b.KeyedBy == ByEmail })
-	p.bucketShaped = make(map[uint64]*Bucket)
-	p.peeksInOrder, p.guardsFreeRoutes = isChat && !p.TakeAll, isChat
-	for _, b := range append(slices.Clip(p.Buckets), p.Global) {
-		if b == nil {
-			continue
-		}
-		k := keying{rank: uint8(b.KeyedBy), optional: b.Optional, byCallerAlone: slices.Equal(b.Parts(), byCaller)}
-		k.ofCaller, k.anonymousOnly = slices.Contains(b.Key, KeyCaller), slices.Contains(b.Key, KeyAnonymous)
-		k.needsCaller = !b.Optional && (k.ofCaller || k.anonymousOnly)
-		if b.Key == nil {
-			k.optional, k.needsCaller, k.ofCaller = true, true, true
-		}
-		k.ofAccount = !k.anonymousOnly && (slices.Contains(b.Parts(), KeyCaller) || slices.Contains(b.Key, KeyAccount))
-		k.params = slices.Clone(b.KeyParams)
-		for _, name := range b.Placeholders {
-			if !slices.Contains(k.params, name) {
-				k.params = append(k.params, name)
-			}
-		}
-		if !b.Period.IsZero() {
-			sum := sha256.Sum256(fmt.Appendf(nil, "%s %s %d", b.Name, keyText(b.Parts(), b.KeyParams), b.Window()))
-			k.shape = binary.BigEndian.Uint64(sum[:])
-			p.bucketShaped[k.shape] = b
-		}
-		if b.Wait > 0 && !b.Shadow {
-			k.rank, p.waits = 2, true
-		}
-		k.nameHash = leaky.BucketHash(b.Name)
-		k.windows = b.keyWindows()
-		k.ordinary = b.ruleFor(brought{ownLimit: names.NoLimit}, nil, nil)
-		b.keying = k
-	}
-	translateRoutes(slices.Values(routes))
-}
-
-func translateRoutes(routes iter.Seq[*Route]) {
-	for r := range routes {
+// translate derives the settings that only the chat API has. It recognizes that API by its global bucket together with keyed_by: email.
+// The API's contract forbids unknown callers even on routes that count nothing, and has a peek report the refusal that a take would.
+func (ns *Namespace) translate() {
+	isChat := ns.Global != nil && slices.ContainsFunc(ns.own, func(b *Bucket) bool { return b.KeyedBy == ByEmail })
+	ns.peeksInOrder = isChat && !ns.TakeAll
+	ns.guardsFreeRoutes = isChat
+	for _, r := range slices.AppendSeq(slices.Clip(ns.AllRoutes()), maps.Values(ns.Aliases)) {
 		r.hasSecret = r.HasParam(webhookID) && r.HasParam(webhookToken)
 	}
 }
+
+// keyingOf returns the keying of a bucket that has its final name.
+func keyingOf(b *Bucket) keying {
+	k := keying{rank: uint8(b.KeyedBy), optional: b.Optional, byCallerAlone: slices.Equal(b.Parts(), byCaller)}
+	k.ofCaller, k.anonymousOnly = slices.Contains(b.Key, KeyCaller), slices.Contains(b.Key, KeyAnonymous)
+	k.needsCaller = !b.Optional && (k.ofCaller || k.anonymousOnly)
+	if b.Key == nil {
+		k.optional, k.needsCaller, k.ofCaller = true, true, true
+	}
+	k.ofAccount = !k.anonymousOnly && (slices.Contains(b.Parts(), KeyCaller) || slices.Contains(b.Key, KeyAccount))
+	k.namesNoCaller = !slices.ContainsFunc(b.Parts(), func(part KeyPart) bool { return part != KeyParam && part != KeyRoute })
+	k.params = slices.Clone(b.KeyParams)
+	for _, name := range b.Placeholders {
+		if !slices.Contains(k.params, name) {
+			k.params = append(k.params, name)
+		}
+	}
+	if !b.Period.IsZero() {
+		k.shape = shapeOf(b.Name, keyText(b.Parts(), b.KeyParams), b.Window())
+	}
+	if b.linesUp() {
+		k.rank = 2
+	}
+	k.nameHash = leaky.BucketHash(b.Name)
+	k.windows = b.keyWindows()
+	k.ordinary = b.ruleFor(brought{ownLimit: names.NoLimit}, nil, nil)
+	return k
+}
+
+// shapeOf returns the number by which names refer to a bucket with a period.
+func shapeOf(name, key string, length time.Duration) uint64 {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%s %s %d", name, key, length))
+	return binary.BigEndian.Uint64(sum[:])
+}
+
+// linesUp reports whether requests that can wait line up in the bucket.
+func (b *Bucket) linesUp() bool { return b.Wait > 0 && !b.Shadow }
 
 const webhookID, webhookToken = "webhook_id", "token"
 

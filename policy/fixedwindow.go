@@ -19,7 +19,6 @@ func FixedWindowRule(r leaky.Rule) leaky.Rule {
 // InFixedWindow points the check of a descriptor at the count of the window that contains now.
 func InFixedWindow(c *leaky.Check, now time.Time) {
 	c.Rule = FixedWindowRule(c.Rule)
-	c.Unbilled = true
 	seconds := int64(c.Rule.Window() / time.Second)
 	end := time.Unix((now.Unix()/seconds+1)*seconds, 0)
 	if c.Rule.Brief() {

@@ -27,8 +27,8 @@ func plansID(b *Bucket) uint64 { return ruleID("plans", b.Name) }
 
 // bucketsThatCarry returns the buckets whose spent share moves to a new window.
 func (p *Policy) bucketsThatCarry() (buckets []*Bucket) {
-	for _, b := range append(slices.Clip(p.Buckets), p.Global) {
-		if b != nil && b.kind().Carries {
+	for _, b := range slices.Concat(p.Buckets, p.Globals()) {
+		if b.kind().Carries {
 			buckets = append(buckets, b)
 		}
 	}

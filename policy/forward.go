@@ -9,9 +9,9 @@ import (
 
 // ForwardAuth says which proxies may identify the callers of the requests they ask about.
 type ForwardAuth struct {
-	From            []netip.Prefix    // networks of trusted proxies
-	IdentityHeaders []string          // the trusted headers; lower case
-	Params          map[string]string // by parameter, the trusted header that has its value; lower case
+	From            []netip.Prefix    // From has the networks of the trusted proxies.
+	IdentityHeaders []string          // IdentityHeaders has the trusted headers, in lower case.
+	Params          map[string]string // Params maps a parameter to the trusted header that has its value, in lower case.
 }
 
 // Headers in which proxies identify callers.

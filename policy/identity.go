@@ -50,7 +50,7 @@ func (p *Policy) Owner(k Keys, c *Caller) uint64 {
 
 // Caller returns the hash of a caller, as in [Plan.Caller]. An error is of type *FieldError.
 func (p *Policy) Caller(k Keys, c *Caller) (uint64, error) {
-	if err := c.check(p.Credentials); err != nil {
+	if err := c.check(p.AllCredentials()); err != nil {
 		return 0, err
 	}
 	addr, usable := parseIP(c.IP)
@@ -60,8 +60,9 @@ func (p *Policy) Caller(k Keys, c *Caller) (uint64, error) {
 	return k.hashSubject(c.appendCaller(nil, addr, p.ClientIP.IPv6Prefix)), nil
 }
 
-// Wider returns the hash of another block that covers a caller, or 0 if there can be none. For an address it is that of
-// its network. For a bearer token it is that of the account's tokens without an application, which stands for all of them.
+// Wider returns the hash under which operators can block a group that includes the caller, or 0 if there is no such group. For an
+// address, the group is its network. For a bearer token, it is all tokens of the account, which a token without an application stands
+// for.
 func (k Keys) Wider(c *Caller) uint64 {
 	if c.Account == "" {
 		if addr, ok := parseIP(c.IP); ok {

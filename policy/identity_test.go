@@ -27,16 +27,16 @@ func mailed(bucket, account, address string) policy.Request {
 // distinctCallers share no bucket.
 var distinctCallers = []policy.Caller{
 	{Account: "a"},
-	{Account: "a", Credential: of("bot")},
-	{Account: "a", Credential: of("admin_api_key")},
-	{Account: "a", Credential: of("bearer")},
-	{Account: "a", Credential: of("bearer"), Application: "x"},
-	{Account: "a", Credential: of("bearer"), Application: "y"},
-	{Account: "a", Credential: of("bearer"), Application: "xy"},
-	{Account: "ax", Credential: of("bearer"), Application: "y"},
-	{Account: "ax", Credential: of("bearer")},
-	{Account: "a\x01x", Credential: of("bearer"), Application: "y"},
-	{Account: "a", Credential: of("bearer"), Application: "x\x01y"},
+	{Account: "a", Credential: new("bot")},
+	{Account: "a", Credential: new("admin_api_key")},
+	{Account: "a", Credential: new("bearer")},
+	{Account: "a", Credential: new("bearer"), Application: "x"},
+	{Account: "a", Credential: new("bearer"), Application: "y"},
+	{Account: "a", Credential: new("bearer"), Application: "xy"},
+	{Account: "ax", Credential: new("bearer"), Application: "y"},
+	{Account: "ax", Credential: new("bearer")},
+	{Account: "a\x01x", Credential: new("bearer"), Application: "y"},
+	{Account: "a", Credential: new("bearer"), Application: "x\x01y"},
 	{Account: "A"},
 	{Account: "aplain"},
 	{Account: "192.0.2.1"},
@@ -50,9 +50,9 @@ var distinctCallers = []policy.Caller{
 func TestSpellingsOfOneCallerShareBuckets(t *testing.T) {
 	p := mustParse(t, planPolicy)
 	for name, pair := range map[string][2]policy.Request{
-		"session unsaid":           {by(policy.Caller{Account: "a"}), by(policy.Caller{Account: "a", Credential: of("session")})},
+		"session unsaid":           {by(policy.Caller{Account: "a"}), by(policy.Caller{Account: "a", Credential: new("session")})},
 		"address beside account":   {by(policy.Caller{Account: "a", IP: "192.0.2.1"}), by(policy.Caller{Account: "a", IP: "192.0.2.9"})},
-		"application unsaid":       {by(policy.Caller{Account: "a", Credential: of("bearer")}), by(policy.Caller{Account: "a", Credential: of("bearer"), Application: "unknown"})},
+		"application unsaid":       {by(policy.Caller{Account: "a", Credential: new("bearer")}), by(policy.Caller{Account: "a", Credential: new("bearer"), Application: "unknown"})},
 		"application of a session": {by(policy.Caller{Account: "a", Application: "x"}), by(policy.Caller{Account: "a"})},
 		"one /64":                  {by(policy.Caller{IP: "2001:db8::1"}), by(policy.Caller{IP: "2001:db8::ffff:1"})},
 		"both halves of a /64":     {by(policy.Caller{IP: "2001:db8::1"}), by(policy.Caller{IP: "2001:db8:0:0:8000::1"})},
@@ -63,7 +63,7 @@ func TestSpellingsOfOneCallerShareBuckets(t *testing.T) {
 		"brackets":                 {by(policy.Caller{IP: "[2001:db8::1]"}), by(policy.Caller{IP: "2001:db8::1"})},
 		"zone":                     {by(policy.Caller{IP: "fe80::1%eth0"}), by(policy.Caller{IP: "fe80::1%eth1"})},
 		"leading zeros":            {by(policy.Caller{IP: "2001:0db8:0000::0001"}), by(policy.Caller{IP: "2001:db8::1"})},
-		"ignored without account": {by(policy.Caller{IP: "192.0.2.1", Credential: of("bot"), Bot: of(true), Application: "x"}),
+		"ignored without account": {by(policy.Caller{IP: "192.0.2.1", Credential: new("bot"), Bot: new(true), Application: "x"}),
 			by(policy.Caller{IP: "192.0.2.1"})},
 		"e-mail case and space":   {mailed("only:mail", "a", " Ann@Example.ORG\t"), mailed("only:mail", "a", "ann@example.org")},
 		"e-mail of other callers": {mailed("free:mail", "a", "ann@example.org"), mailed("free:mail", "b", "ann@example.org")},
@@ -260,10 +260,10 @@ func TestCallerHashEqualsThatOfRequests(t *testing.T) {
 		hashes[hash] = i
 	}
 	for want, caller := range map[string]policy.Caller{
-		"caller: give an account or an IP address": {IP: "x", Credential: of("bot")},
+		"caller: give an account or an IP address": {IP: "x", Credential: new("bot")},
 		"caller.account: 257 bytes, at most 256":   {Account: strings.Repeat("x", 257)},
 		"caller.credential: unknown credential \"user\"; use session, bot, bearer or admin_api_key": {
-			Account: "a", Credential: of("user")},
+			Account: "a", Credential: new("user")},
 	} {
 		if _, err := new(policy.Policy).Caller(testKeys, &caller); err == nil || err.Error() != want {
 			t.Errorf("%v, want %s", err, want)

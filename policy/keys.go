@@ -18,8 +18,8 @@ import (
 // same bytes. The first parts are the subject, whose bucket it is, such as a caller. They
 // determine the partition. All parts together determine the bucket.
 type Keys struct {
-	k0, k1     uint64
-	partitions uint64
+	k0, k1     uint64 // k0 and k1 are the halves of the cluster's secret, which is the key of SipHash.
+	partitions uint64 // partitions is the number of partitions, at least 1.
 }
 
 // NewKeys returns the keys for a secret and a number of partitions, which all nodes of a
@@ -37,6 +37,15 @@ func NewKeys(secret [16]byte, partitions int) Keys {
 
 // Mark returns a number that differs between secrets, and reveals nothing else about them.
 func (k Keys) Mark() uint64 { return siphash.Hash(k.k0, k.k1, []byte("weir: mark of the hash key")) }
+
+// ForLimitsOf returns the keys for the limits that the callers of a namespace bring along, see [Keys.Check]. Each namespace
+// hashes them with a secret of its own, so no key or group leads to a count of another.
+func (k Keys) ForLimitsOf(ns *Namespace) Keys {
+	if ns.Name != "" {
+		k.k0, k.k1 = siphash.Hash128(k.k0, k.k1, appendPart(appendPart(make([]byte, 0, 64), "namespace"), ns.Name))
+	}
+	return k
+}
 
 // hashSubject returns the hash of the first parts of a key. It determines the partition.
 func (k Keys) hashSubject(subject []byte) uint64 {

@@ -64,7 +64,7 @@ func indexFold(locales []string, tag string) int {
 func parseAcceptLanguage(value string) []string {
 	type entry struct {
 		tag    string
-		weight int // thousandths
+		weight int // weight is in thousandths.
 	}
 	if len(value) > maxAcceptLanguage {
 		// Cut between entries: "fr;q=0" must not become "fr".

@@ -6,25 +6,25 @@ import (
 
 // matcher finds the route for a method and a path. Proxies do not know the route's name.
 type matcher struct {
-	prefixes []prefix
-	roots    map[string]*branch // by method; each also has the routes of AnyMethod
-	suffixes map[string]bool    // of all parameters
+	prefixes []prefix           // prefixes has index.php, followed by the prefixes that the policy strips from paths.
+	roots    map[string]*branch // roots has a tree of routes for each method. Each tree also has the routes of AnyMethod.
+	suffixes map[string]bool    // suffixes has the suffixes of all parameters, such as .json.
 
-	scriptDepth int // no script with a route lies deeper in a path
+	scriptDepth int // scriptDepth is the most segments that a path can have up to a script with a route. It is 0 without such a route.
 }
 
 // AnyVersion stands in a prefix for a segment such as v1.
 const AnyVersion = "v<digits>"
 
-// prefix holds the segments of a path in Policy.StripPrefixes.
+// prefix holds the segments of a path in [Namespace].StripPrefixes.
 type prefix []string
 
 // branch holds the routes that begin with the same segments.
 type branch struct {
-	literals   map[string]*branch // by the next segment in lower case
-	parameters []suffixed         // the longest suffix first
-	route      *Route             // ends here
-	rest       *Route             // has * as the next segment
+	literals   map[string]*branch // literals finds the next branch by the next segment in lower case.
+	parameters []suffixed         // parameters has the branches for a parameter as the next segment, the longest suffix first.
+	route      *Route             // route is the route that ends at this branch, or nil.
+	rest       *Route             // rest is the route that has * as its next segment, or nil.
 }
 
 func newMatcher(prefixes []string, routes []*Route) matcher {
@@ -52,6 +52,7 @@ func newMatcher(prefixes []string, routes []*Route) matcher {
 	return m
 }
 
+// plant adds a route below the branch, and notes the suffixes of its parameters.
 func (b *branch) plant(route *Route, suffixes map[string]bool) {
 	for segment := range strings.SplitSeq(route.Path[1:], "/") {
 		switch {
@@ -112,8 +113,8 @@ func (b *branch) find(segments, values []string) (*Route, []string) {
 	return b.rest, values
 }
 
-// find returns the route for a whole path, and how many segments it has stripped as prefixes. Without a route for HEAD,
-// that of GET counts. It also counts for CONNECT, which opens a WebSocket over HTTP/2.
+// find returns the route for a whole path, and how many segments it has stripped as prefixes. Without a route for HEAD, the route for
+// GET counts. That route also counts for CONNECT, which opens a WebSocket over HTTP/2.
 func (m *matcher) find(method string, segments []string) (route *Route, values []string, stripped int) {
 	if method == "CONNECT" {
 		method = "GET"
@@ -169,7 +170,7 @@ func (p prefix) begins(segments []string) bool {
 			if len(s) < 2 || s[0] != 'v' && s[0] != 'V' || strings.Trim(s[1:], "0123456789") != "" {
 				return false
 			}
-		} else if !strings.EqualFold(segments[i], want) {
+		} else if want != anySegment && !strings.EqualFold(segments[i], want) {
 			return false
 		}
 	}
@@ -177,17 +178,17 @@ func (p prefix) begins(segments []string) bool {
 }
 
 // RouteFor returns the route for a method and a clean, decoded path, or else the fallback, which may be nil.
-func (p *Policy) RouteFor(method, path string) *Route {
-	if route, _, _ := p.matcher.find(method, strings.Split(strings.TrimPrefix(path, "/"), "/")); route != nil {
+func (ns *Namespace) RouteFor(method, path string) *Route {
+	if route, _, _ := ns.matcher.find(method, strings.Split(strings.TrimPrefix(path, "/"), "/")); route != nil {
 		return route
 	}
-	return p.Fallback
+	return ns.Fallback
 }
 
 // RoutesFor returns the routes against which a request with that method and raw path counts, without the fallback.
 // There are none if the path is malformed.
-func (p *Policy) RoutesFor(method, target string) (routes []*Route) {
-	matches, _ := p.appendMatches(nil, method, target)
+func (ns *Namespace) RoutesFor(method, target string) (routes []*Route) {
+	matches, _ := ns.appendMatches(nil, method, target)
 	for _, m := range matches {
 		if m.route != nil {
 			routes = append(routes, m.route)

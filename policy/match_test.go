@@ -15,7 +15,7 @@ func routed(names ...string) *Policy {
 	for _, name := range names {
 		method, path, _ := strings.Cut(name, " ")
 		route := &Route{Name: name, Method: method, Path: path}
-		for _, segment := range strings.Split(path, "/") {
+		for segment := range strings.SplitSeq(path, "/") {
 			if parameter, ok := strings.CutPrefix(segment, ":"); ok {
 				route.Params = append(route.Params, parameter)
 			}

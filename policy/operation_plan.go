@@ -55,19 +55,21 @@ func (a Action) concerns(rule *OperationRule) bool {
 
 // OperationPlan holds the checks that decide a request about an operation.
 type OperationPlan struct {
+	Namespace *Namespace // Namespace is the namespace whose settings apply.
+
 	Action   Action
-	Checks   []RuleCheck // in the order of the rules; without any, the request is allowed
-	SlowMode bool        // the operation has slow mode, which the answer to a peek describes
-	Bypass   bool        // the caller is exempt from slow mode
-	Path     string      // the form field in the request; if empty, a refusal names that of the rule
-	Lack     Lack        // after an error, if that is its cause
+	Checks   []RuleCheck // Checks is in the order of the rules. If it is empty, the request is allowed.
+	SlowMode bool        // SlowMode is true if the operation has slow mode, which the answer to a peek describes.
+	Bypass   bool        // Bypass is true if the caller is exempt from slow mode.
+	Path     string      // Path is the form field that the request names. If it is empty, a refusal names the rule's.
+	Lack     Lack        // Lack is set with an error whose cause is a missing value for a key.
 }
 
 // RuleCheck is a rule, and the check of its bucket.
 type RuleCheck struct {
 	Rule  *OperationRule
 	Check leaky.Check
-	Tries *leaky.Check // nil unless the rule also counts tries, see [OperationRule.CountsTries]
+	Tries *leaky.Check // Tries is nil unless the rule is a lockout that also counts tries, see [OperationRule.CountsTries].
 }
 
 // PlanOperation returns the checks that decide a request about an operation of the policy.
@@ -81,7 +83,8 @@ func (p *Policy) PlanOperation(keys Keys, o *Operation, req *OperationRequest) (
 	if len(rules) == 0 {
 		return OperationPlan{}, fieldErrorf("action", "no rule of %s has the action %s", o.Name, action)
 	}
-	if err := p.checkTest(req.Test); err != nil {
+	ns := p.NamespaceOfRule(rules[0])
+	if err := ns.checkTest(req.Test); err != nil {
 		return OperationPlan{}, err
 	}
 	delay, err := parseDelay(action, req.Delay)
@@ -91,7 +94,8 @@ func (p *Policy) PlanOperation(keys Keys, o *Operation, req *OperationRequest) (
 	if err := o.checkSubject(&req.Subject); err != nil {
 		return OperationPlan{}, err
 	}
-	planner := operationPlanner{policy: p, keys: keys, action: action, delay: delay, subject: &req.Subject, isIgnored: p.isIgnored(req.Test)}
+	planner := operationPlanner{policy: p, namespace: ns, keys: keys, action: action, delay: delay, subject: &req.Subject}
+	planner.isIgnored = ns.isIgnored(req.Test)
 	if req.Params != nil {
 		planner.params = *req.Params
 	}
@@ -100,12 +104,13 @@ func (p *Policy) PlanOperation(keys Keys, o *Operation, req *OperationRequest) (
 	}
 	checks, err := planner.checks(rules)
 	return OperationPlan{
-		Lack:     planner.lack,
-		Action:   action,
-		Checks:   checks,
-		SlowMode: slices.ContainsFunc(o.Rules, func(rule *OperationRule) bool { return rule.SlowMode }),
-		Bypass:   req.Subject.Bypass,
-		Path:     req.Subject.Path,
+		Namespace: ns,
+		Lack:      planner.lack,
+		Action:    action,
+		Checks:    checks,
+		SlowMode:  slices.ContainsFunc(o.Rules, func(rule *OperationRule) bool { return rule.SlowMode }),
+		Bypass:    req.Subject.Bypass,
+		Path:      req.Subject.Path,
 	}, err
 }
 
@@ -145,15 +150,17 @@ func (o *Operation) checkSubject(s *Subject) error {
 	return nil
 }
 
+// operationPlanner makes the checks of one request about an operation.
 type operationPlanner struct {
 	policy    *Policy
+	namespace *Namespace
 	keys      Keys
 	action    Action
-	delay     time.Duration // of the action impose
+	delay     time.Duration // delay is the delay of the action impose, and 0 for other actions.
 	subject   *Subject
 	params    Params
-	isIgnored bool // see Policy.isIgnored
-	lack      Lack
+	isIgnored bool // isIgnored is true if the namespace is in test mode, and the request does not ask to enforce limits.
+	lack      Lack // lack is set if checks fails because the request lacks a value for a key.
 }
 
 // checks returns the checks of the rules that count the request.
@@ -168,7 +175,7 @@ func (p *operationPlanner) checks(rules []*OperationRule) ([]RuleCheck, error) {
 			}
 			if needsOne && len(rules) == 1 || !needsOne && !rule.Optional {
 				p.lack = Lack{rule.Label, field}
-				return nil, fieldErrorf(field, "the rule %s needs %s", rule.Label, field)
+				return nil, fieldErrorf(field, "the rule %s needs %s", rule.LocalLabel(), field)
 			}
 			missing = append(missing, strings.TrimPrefix(field, "subject."))
 			continue
@@ -212,7 +219,7 @@ func (p *operationPlanner) isCounted(rule *OperationRule) bool {
 		return true
 	}
 	switch {
-	case p.policy.Switches.TurnOff(rule), rule.OffWith == OffDisabled && p.isIgnored:
+	case p.namespace.Switches.TurnOff(rule), rule.OffWith == OffDisabled && p.isIgnored:
 		return false
 	case rule.Counts == CountsChanged && p.subject.Changed != nil && !*p.subject.Changed:
 		return false

@@ -58,11 +58,8 @@ func ruleChecks(plan policy.OperationPlan) string {
 	return strings.Join(all, ", ")
 }
 
-func number(n int64) *int64 { return &n }
-func truth(b bool) *bool    { return &b }
-
 func TestPlanOperation(t *testing.T) {
-	everything := policy.Subject{Email: "A@b.c", IP: "192.0.2.1", Account: "1", Ticket: "t", Channel: "2", Guild: "3", Reporter: "1", Phone: "+1", Interval: number(30)}
+	everything := policy.Subject{Email: "A@b.c", IP: "192.0.2.1", Account: "1", Ticket: "t", Channel: "2", Guild: "3", Reporter: "1", Phone: "+1", Interval: new(int64(30))}
 	with := func(f func(*policy.Subject)) policy.Subject {
 		s := everything
 		f(&s)
@@ -92,11 +89,11 @@ func TestPlanOperation(t *testing.T) {
 		{"relaxed, reset", relaxed, "login", policy.OperationRequest{Action: "reset", Subject: everything}, "login/mail bucket 5/15m0s x1, login/ip bucket 10/30m0s x1"},
 		{"disabled", disabled, "login", policy.OperationRequest{Subject: everything}, ip},
 		{"test mode", tested, "login", policy.OperationRequest{Subject: everything}, ip},
-		{"test mode in earnest", tested, "login", policy.OperationRequest{Subject: everything, Test: &policy.Test{Enforce: true, GlobalLimit: number(1)}}, mail + ", " + ip},
+		{"test mode in earnest", tested, "login", policy.OperationRequest{Subject: everything, Test: &policy.Test{Enforce: true, GlobalLimit: new(int64(1))}}, mail + ", " + ip},
 		{"all", operationPolicy, "change", policy.OperationRequest{Subject: everything}, name + ", " + maybe},
 		{"optional", operationPolicy, "change", policy.OperationRequest{Subject: with(func(s *policy.Subject) { s.Ticket = "" })}, name},
-		{"unchanged", operationPolicy, "change", policy.OperationRequest{Subject: with(func(s *policy.Subject) { s.Changed = truth(false) })}, maybe},
-		{"changed", operationPolicy, "change", policy.OperationRequest{Subject: with(func(s *policy.Subject) { s.Changed = truth(true) })}, name + ", " + maybe},
+		{"unchanged", operationPolicy, "change", policy.OperationRequest{Subject: with(func(s *policy.Subject) { s.Changed = new(false) })}, maybe},
+		{"changed", operationPolicy, "change", policy.OperationRequest{Subject: with(func(s *policy.Subject) { s.Changed = new(true) })}, name + ", " + maybe},
 		{"rules that take only peeks at", operationPolicy, "verify", policy.OperationRequest{Action: "take", Subject: everything}, verifyTake},
 		{"succeed", operationPolicy, "verify", policy.OperationRequest{Action: "succeed", Subject: policy.Subject{Account: "1"}}, "verify/code bucket 10/15m0s x1"},
 		{"fail", operationPolicy, "verify", policy.OperationRequest{Action: "fail", Subject: policy.Subject{IP: "::1"}}, "verify/failures lockout 3/1m0s x1"},
@@ -104,15 +101,15 @@ func TestPlanOperation(t *testing.T) {
 		{"impose on one", operationPolicy, "verify", policy.OperationRequest{Action: "impose", Delay: "1d", Subject: policy.Subject{Phone: "+1"}}, "verify/by_phone cooldown_start 1/24h0m0s x1"},
 		{"impose on both", operationPolicy, "verify", policy.OperationRequest{Action: "impose", Delay: "1ms", Subject: everything}, "verify/by_account cooldown_start 1/1ms x1, verify/by_phone cooldown_start 1/1ms x1"},
 		{"slow mode", operationPolicy, "slow", policy.OperationRequest{Subject: everything}, slow},
-		{"slow mode off", operationPolicy, "slow", policy.OperationRequest{Subject: with(func(s *policy.Subject) { s.Interval = number(0) })}, ""},
+		{"slow mode off", operationPolicy, "slow", policy.OperationRequest{Subject: with(func(s *policy.Subject) { s.Interval = new(int64(0)) })}, ""},
 		{"slow mode of a bot", operationPolicy, "slow", policy.OperationRequest{Subject: with(func(s *policy.Subject) { s.Bot = true })}, ""},
 		{"slow mode bypassed", operationPolicy, "slow", policy.OperationRequest{Subject: with(func(s *policy.Subject) { s.Bypass, s.Interval = true, nil })}, ""},
-		{"slow mode of no guild", operationPolicy, "slow", policy.OperationRequest{Subject: with(func(s *policy.Subject) { s.GuildChannel = truth(false) })}, ""},
-		{"slow mode of a guild", operationPolicy, "slow", policy.OperationRequest{Subject: with(func(s *policy.Subject) { s.GuildChannel = truth(true) })}, slow},
+		{"slow mode of no guild", operationPolicy, "slow", policy.OperationRequest{Subject: with(func(s *policy.Subject) { s.GuildChannel = new(false) })}, ""},
+		{"slow mode of a guild", operationPolicy, "slow", policy.OperationRequest{Subject: with(func(s *policy.Subject) { s.GuildChannel = new(true) })}, slow},
 		{"slow mode reset", operationPolicy, "slow", policy.OperationRequest{Action: "reset", Subject: everything}, "slow/mode cooldown 1/30s x1"},
 		{"slow mode after success", operationPolicy, "slow", policy.OperationRequest{Action: "succeed", Subject: everything}, "slow/mode cooldown 1/30s x1"},
 		{"reset of a whole channel", operationPolicy, "slow", policy.OperationRequest{Action: "reset", Subject: policy.Subject{Channel: "1"}}, ""},
-		{"slow mode off, reset", operationPolicy, "slow", policy.OperationRequest{Action: "reset", Subject: with(func(s *policy.Subject) { s.Interval = number(0) })}, ""},
+		{"slow mode off, reset", operationPolicy, "slow", policy.OperationRequest{Action: "reset", Subject: with(func(s *policy.Subject) { s.Interval = new(int64(0)) })}, ""},
 		{"slow mode bypassed, after success", operationPolicy, "slow", policy.OperationRequest{Action: "succeed", Subject: with(func(s *policy.Subject) { s.Bypass, s.Interval = true, nil })}, ""},
 	} {
 		plan, err := planOperation(t, mustParse(t, c.rules), c.operation, c.request)
@@ -151,7 +148,7 @@ func TestOperationKeys(t *testing.T) {
 	}
 	change := func(guild, account string) policy.Subject { return policy.Subject{Guild: guild, Account: account} }
 	slow := func(channel, account string, interval int64) policy.Subject {
-		return policy.Subject{Channel: channel, Account: account, Interval: number(interval)}
+		return policy.Subject{Channel: channel, Account: account, Interval: new(interval)}
 	}
 	for _, c := range []struct {
 		name        string
@@ -194,7 +191,7 @@ func TestOperationKeys(t *testing.T) {
 func TestRefusesBadOperationRequests(t *testing.T) {
 	p := mustParse(t, operationPolicy)
 	tested := mustParse(t, strings.Replace(operationPolicy, "switches: {}", "test_mode: true", 1))
-	good := policy.Subject{Email: "a@b.c", IP: "::1", Account: "1", Ticket: "t", Channel: "2", Guild: "3", Reporter: "1", Phone: "+1", Interval: number(30)}
+	good := policy.Subject{Email: "a@b.c", IP: "::1", Account: "1", Ticket: "t", Channel: "2", Guild: "3", Reporter: "1", Phone: "+1", Interval: new(int64(30))}
 	with := func(f func(*policy.Subject)) policy.OperationRequest {
 		s := good
 		f(&s)
@@ -212,7 +209,7 @@ func TestRefusesBadOperationRequests(t *testing.T) {
 		{p, "login", policy.OperationRequest{Action: "issue", Subject: good}, "action: no rule of login has the action issue"},
 		{p, "login", policy.OperationRequest{Action: "impose", Delay: "1s", Subject: good}, "action: no rule of login has the action impose"},
 		{p, "login", policy.OperationRequest{Test: &policy.Test{}, Subject: good}, "test: the policy is not in test mode"},
-		{tested, "login", policy.OperationRequest{Test: &policy.Test{GlobalLimit: number(0)}, Subject: good}, "test.global_limit: 0 is below 1"},
+		{tested, "login", policy.OperationRequest{Test: &policy.Test{GlobalLimit: new(int64(0))}, Subject: good}, "test.global_limit: 0 is below 1"},
 		{p, "verify", policy.OperationRequest{Action: "impose", Subject: good}, "delay: missing; the action impose needs one, such as 45s"},
 		{p, "verify", policy.OperationRequest{Action: "take", Delay: "45s", Subject: good}, "delay: only the action impose has a delay"},
 		{p, "verify", policy.OperationRequest{Action: "impose", Delay: "367d", Subject: good}, `delay: "367d" is no duration between 1ms and 366d, such as 45s`},
@@ -231,15 +228,15 @@ func TestRefusesBadOperationRequests(t *testing.T) {
 		{p, "login", with(func(s *policy.Subject) { s.Email = strings.Repeat("x", 4097) }), "subject.email: 4097 bytes, at most 4096"},
 		{p, "change", with(func(s *policy.Subject) { s.Account = "" }), "subject.account: the rule change/name needs subject.account"},
 		{p, "change", with(func(s *policy.Subject) { s.Guild = "" }), "subject.guild: the rule change/name needs subject.guild"},
-		{p, "change", with(func(s *policy.Subject) { s.Changed, s.Guild = truth(false), "" }), "subject.guild: the rule change/name needs subject.guild"},
+		{p, "change", with(func(s *policy.Subject) { s.Changed, s.Guild = new(false), "" }), "subject.guild: the rule change/name needs subject.guild"},
 		{p, "change", with(func(s *policy.Subject) { s.Account = strings.Repeat("x", 257) }), "subject.account: 257 bytes, at most 256"},
 		{p, "change", with(func(s *policy.Subject) { s.Path = "bio" }), `subject.path: "bio" is no form field of change; use name or tag`},
 		{p, "other", with(func(s *policy.Subject) { s.Reporter = strings.Repeat("x", 257) }), "subject.reporter: 257 bytes, at most 256"},
 		{p, "other", with(func(s *policy.Subject) { s.Reporter = "@" + strings.Repeat("x", 4096) }), "subject.reporter: 4097 bytes, at most 4096"},
 		{p, "verify", with(func(s *policy.Subject) { s.Ticket = strings.Repeat("x", 4097) }), "subject.ticket: 4097 bytes, at most 4096"},
 		{p, "slow", with(func(s *policy.Subject) { s.Interval = nil }), "subject.interval: missing; give the seconds of the channel's slow mode, 0 if it has none"},
-		{p, "slow", with(func(s *policy.Subject) { s.Interval = number(-1) }), "subject.interval: -1 is not between 0 and 31622400 seconds"},
-		{p, "slow", with(func(s *policy.Subject) { s.Interval, s.Bot = number(31622401), true }), "subject.interval: 31622401 is not between 0 and 31622400 seconds"},
+		{p, "slow", with(func(s *policy.Subject) { s.Interval = new(int64(-1)) }), "subject.interval: -1 is not between 0 and 31622400 seconds"},
+		{p, "slow", with(func(s *policy.Subject) { s.Interval, s.Bot = new(int64(31622401)), true }), "subject.interval: 31622401 is not between 0 and 31622400 seconds"},
 		{p, "slow", with(func(s *policy.Subject) { s.Channel, s.Bypass = "", true }), "subject.channel: the rule slow/mode needs subject.channel"},
 	} {
 		_, err := planOperation(t, c.policy, c.operation, c.request)
@@ -256,7 +253,7 @@ func TestAcceptsLongestSubjects(t *testing.T) {
 		"login":  {Email: strings.Repeat("x", 4096), IP: "::1"},
 		"change": {Guild: strings.Repeat("x", 256), Account: strings.Repeat("y", 256), Ticket: strings.Repeat("z", 4096), Path: "tag"},
 		"other":  {Account: "1", IP: "::1", Reporter: "@" + strings.Repeat("x", 4095)},
-		"slow":   {Account: "1", Channel: "1", Interval: number(31622400)},
+		"slow":   {Account: "1", Channel: "1", Interval: new(int64(31622400))},
 	} {
 		if _, err := planOperation(t, p, operation, policy.OperationRequest{Subject: subject}); err != nil {
 			t.Errorf("%s: %v", operation, err)

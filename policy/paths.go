@@ -44,8 +44,8 @@ import (
 
 // match is a route that a server can find for a path.
 type match struct {
-	route  *Route            // nil if the policy has none for the path
-	params map[string]string // values of the route's parameters
+	route  *Route            // route is nil if the policy has none for the path.
+	params map[string]string // params has the values of the route's parameters.
 }
 
 // habits are steps that only some servers take before they look for the route of a path.
@@ -77,7 +77,7 @@ func IsPathError(err error) bool { return err == errPath || err == errAmbiguous 
 // difference, and returns all routes that result. If the request counts against all of them,
 // no spelling of a path avoids the limits of the route that serves it. A match without
 // route comes first.
-func (p *Policy) appendMatches(dst []match, method, target string) ([]match, error) {
+func (ns *Namespace) appendMatches(dst []match, method, target string) ([]match, error) {
 	path, _, _ := strings.Cut(target, "?")
 	if path == "*" { // OPTIONS for the whole server
 		return append(dst, match{}), nil
@@ -85,9 +85,9 @@ func (p *Policy) appendMatches(dst []match, method, target string) ([]match, err
 	method = strings.ToUpper(method)
 	if segments, ok := splitPlain(make([]string, 0, 8), path); ok {
 		if strings.Contains(path, ".") { // it may name a script or a format
-			return p.matcher.appendMatches(dst, method, segments), nil
+			return ns.matcher.appendMatches(dst, method, segments), nil
 		}
-		route, values, _ := p.matcher.find(method, segments)
+		route, values, _ := ns.matcher.find(method, segments)
 		return appendNew(dst, route, values), nil
 	}
 	segments, err := decodePath(path)
@@ -100,13 +100,13 @@ func (p *Policy) appendMatches(dst []match, method, target string) ([]match, err
 	}
 	for h := range habits(allHabits + 1) {
 		if h&^relevant == 0 {
-			dst = p.matcher.appendMatches(dst, method, h.read(segments))
+			dst = ns.matcher.appendMatches(dst, method, h.read(segments))
 		}
 	}
-	dst = p.matcher.appendEncodedFormat(dst, method, path)
+	dst = ns.matcher.appendEncodedFormat(dst, method, path)
 	if last := len(segments) - 1; segments[last] == "/" { // to Go's ServeMux, a slash at the end
 		segments[last] = ""
-		dst = p.matcher.appendMatches(dst, method, segments)
+		dst = ns.matcher.appendMatches(dst, method, segments)
 	}
 	return dst, nil
 }

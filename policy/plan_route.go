@@ -10,20 +10,23 @@ import (
 )
 
 // planRequest adds the checks of a request that names a route, a path or buckets.
-func (p *Policy) planRequest(plan *Plan, keys Keys, req *Request) error {
-	if err := req.check(p.Credentials); err != nil {
+func (ns *Namespace) planRequest(plan *Plan, keys Keys, req *Request) error {
+	if err := req.check(plan.names.credentials); err != nil {
 		return err
 	}
 	action, err := req.action()
 	if err != nil {
 		return err
 	}
-	if err := p.readUndo(plan, req, action); err != nil {
+	if err := plan.readUndo(req, action); err != nil {
+		return err
+	}
+	if err := req.checkPlace(action); err != nil {
 		return err
 	}
 	plan.Action = action
 	if req.Path != "" {
-		return p.planRequestPath(plan, keys, req)
+		return ns.planRequestPath(plan, keys, req)
 	}
 	plan.Route, plan.Params = req.Route, req.Params
 	if plan.arrival.PathParams != nil {
@@ -33,28 +36,28 @@ func (p *Policy) planRequest(plan *Plan, keys Keys, req *Request) error {
 	if path, isConnect := strings.CutPrefix(name, "CONNECT "); isConnect { // see matcher.find
 		name = "GET " + path
 	}
-	route, ok := p.Route(name)
+	route, ok := ns.Route(name)
 	if !ok {
-		route, ok = p.routeOfAnyMethod(name)
+		route, ok = ns.routeOfAnyMethod(name)
 	}
 	if ok {
 		plan.Route = route.Name
 	} else if req.Route != "" {
-		if route, err = p.unlisted(plan, req); err != nil && !req.hasReceipts() {
+		if route, err = ns.unlisted(plan, req); err != nil && !req.hasReceipts() {
 			return err
 		}
 	}
-	return p.planRoute(plan, keys, req, route)
+	return ns.planRoute(plan, keys, req, route)
 }
 
 // planTarget adds the checks of a request that a proxy has seen, see [Arrival]. It sets the route of the request, and
 // adds the parameters of the path, which replace others of the same name.
-func (p *Policy) planTarget(plan *Plan, keys Keys, req *Request, method, target string) error {
+func (ns *Namespace) planTarget(plan *Plan, keys Keys, req *Request, method, target string) error {
 	var err error
-	if plan.matches, err = p.appendMatches(plan.matches, method, target); err != nil {
+	if plan.matches, err = ns.appendMatches(plan.matches, method, target); err != nil {
 		return err
 	}
-	if err := req.Caller.check(p.Credentials); err != nil {
+	if err := req.Caller.check(plan.names.credentials); err != nil {
 		return err
 	}
 	if req.Route != "" { // set by an earlier call, with the parameters of another path
@@ -63,22 +66,22 @@ func (p *Policy) planTarget(plan *Plan, keys Keys, req *Request, method, target 
 	if err := firstError(req.Params, checkParam); err != nil {
 		return err
 	}
-	err = p.planPath(plan, keys, req)
+	err = ns.planPath(plan, keys, req)
 	req.Route, req.Params = plan.Route, plan.Params
 	return err
 }
 
 // planPath adds the checks of the routes in plan.matches.
-func (p *Policy) planPath(plan *Plan, keys Keys, req *Request) error {
+func (ns *Namespace) planPath(plan *Plan, keys Keys, req *Request) error {
 	for _, m := range plan.matches {
 		if m.route == nil {
-			m.route = p.Fallback
+			m.route = ns.Fallback
 		}
 		if plan.Route, plan.Params = "", m.withParams(req.Params); m.route != nil {
 			plan.Route = m.route.Name
 		}
 		known := len(plan.Checks)
-		if err := p.planRoute(plan, keys, req, m.route); err != nil {
+		if err := ns.planRoute(plan, keys, req, m.route); err != nil {
 			return err
 		}
 		plan.dropRepeated(known)
@@ -91,10 +94,10 @@ func (p *Policy) planPath(plan *Plan, keys Keys, req *Request) error {
 }
 
 // planRequestPath plans a request with the fields method and path.
-func (p *Policy) planRequestPath(plan *Plan, keys Keys, req *Request) (err error) {
-	if plan.matches, err = p.appendMatches(plan.matches, req.Method, req.Path); err == nil {
-		if p.Fallback == nil && plan.matches[len(plan.matches)-1].route == nil && !req.hasReceipts() {
-			return fieldErrorf("route", "no route matches the path%s", cmp.Or(p.builtInHint(), `; add one to the policy, or "*" for all others`))
+func (ns *Namespace) planRequestPath(plan *Plan, keys Keys, req *Request) (err error) {
+	if plan.matches, err = ns.appendMatches(plan.matches, req.Method, req.Path); err == nil {
+		if ns.Fallback == nil && plan.matches[len(plan.matches)-1].route == nil && !req.hasReceipts() {
+			return fieldErrorf("route", "no route matches the path%s", cmp.Or(ns.builtInHint(), `; add one to the policy, or "*" for all others`))
 		}
 		for _, m := range plan.matches { // the API server may know a better value, such as the ID for a name
 			for name, value := range req.Params {
@@ -103,7 +106,7 @@ func (p *Policy) planRequestPath(plan *Plan, keys Keys, req *Request) (err error
 				}
 			}
 		}
-		err = p.planPath(plan, keys, req)
+		err = ns.planPath(plan, keys, req)
 	}
 	if err == errPath || err == errAmbiguous {
 		return fieldErrorf("path", "%v", err)
@@ -113,9 +116,9 @@ func (p *Policy) planRequestPath(plan *Plan, keys Keys, req *Request) (err error
 
 // unlisted returns the route for a name that the policy does not list. Before the fallback it tries the
 // routes that would match the name as a path, so that their limits apply however parameters are spelt.
-func (p *Policy) unlisted(plan *Plan, req *Request) (*Route, error) {
-	if p.Fallback == nil {
-		return nil, fieldErrorf("route", "unknown route %.120q%s", req.Route, p.builtInHint())
+func (ns *Namespace) unlisted(plan *Plan, req *Request) (*Route, error) {
+	if ns.Fallback == nil {
+		return nil, fieldErrorf("route", "unknown route %.120q%s", req.Route, ns.builtInHint())
 	}
 	if len(req.Route) > maxRoute {
 		return nil, fieldErrorf("route", "%d bytes, at most %d", len(req.Route), maxRoute)
@@ -123,20 +126,20 @@ func (p *Policy) unlisted(plan *Plan, req *Request) (*Route, error) {
 	method, path := "", strings.TrimSpace(req.Route)
 	if !strings.HasPrefix(path, "/") {
 		if method, path, _ = strings.Cut(path, " "); path == "" {
-			return p.Fallback, nil
+			return ns.Fallback, nil
 		}
 	}
-	segments, unfilled := p.matcher.fillPattern(make([]string, 0, 16), make([]string, 0, 8), strings.TrimSpace(path), req.Params)
+	segments, unfilled := ns.matcher.fillPattern(make([]string, 0, 16), make([]string, 0, 8), strings.TrimSpace(path), req.Params)
 	if method == "" {
-		for _, method := range slices.Sorted(maps.Keys(p.matcher.roots)) {
-			if route, _, _ := p.matcher.find(method, segments); route != nil {
+		for _, method := range slices.Sorted(maps.Keys(ns.matcher.roots)) {
+			if route, _, _ := ns.matcher.find(method, segments); route != nil {
 				return nil, fieldErrorf("route", "%.120q has no method; write it as in %q", req.Route, route.Name)
 			}
 		}
 	}
-	route, values, _ := p.matcher.find(strings.ToUpper(method), segments)
+	route, values, _ := ns.matcher.find(strings.ToUpper(method), segments)
 	if route == nil {
-		return p.Fallback, nil
+		return ns.Fallback, nil
 	}
 	m := match{route: route, params: make(map[string]string)}
 	isUnfilled := func(segment string) bool { return slices.Contains(unfilled, segment) }
@@ -190,8 +193,8 @@ func paramName(segment string) string {
 	return cmp.Or(name, "*")
 }
 
-func (p *Policy) builtInHint() string {
-	if !p.BuiltIn {
+func (ns *Namespace) builtInHint() string {
+	if !ns.BuiltIn {
 		return ""
 	}
 	return "; the built-in policy is in force: write your own with `weir policy init`, or copy it with `weir policy show`, " +
@@ -213,8 +216,8 @@ func (m *match) withParams(params map[string]string) map[string]string {
 	return m.params
 }
 
-// dropRepeated drops the checks from that index on that the plan has before it, too. The higher cost counts,
-// so that no spelling of a path makes a route cheaper.
+// dropRepeated drops each check, from that index on, that repeats a check before the index. The higher cost counts, so that no spelling
+// of a path makes a route cheaper.
 func (p *Plan) dropRepeated(from int) {
 	kept := from
 	for i := from; i < len(p.Checks); i++ {

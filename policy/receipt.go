@@ -22,12 +22,13 @@ const maxReceipt = 1024 // bytes
 
 // share is what a take has spent in one count.
 type share struct {
-	bucket *Bucket
-	count  uint64 // see [Keys.countID]
+	bucket *Bucket // bucket is nil in a share that was read from a receipt.
+	count  uint64  // count identifies the count by its [Keys.countID].
 	units  int64
-	limit  int64
+	limit  int64 // limit is the limit under which the units were taken.
 
-	window, keyWindow time.Duration // of its rule and of its key; 0 unless the bucket drains
+	// window and keyWindow are the windows of the take's rule and of its key. They are 0 unless the bucket drains.
+	window, keyWindow time.Duration
 }
 
 // countID returns a hash that stays as long as a count does: through a new window if the count moves there, but not

@@ -5,25 +5,38 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"weir/internal/calendar"
 )
 
 // Refill says that an edit makes a bucket or a rule begin anew, so that callers have its whole limit again.
 type Refill struct {
-	Bucket string // or the label of a rule
-	Reason string // such as "its key has changed from [caller] to [ip]"
+	Bucket string // Bucket is the name of a bucket, or the label of a rule.
+	Reason string // Reason is a text such as "its key has changed from [caller] to [ip]".
 }
 
 // Refills returns the buckets and rules that do not keep the counts of the policy before, see
-// [Policy.After]. After [Policy.AfterWindows] it knows only of buckets that had a period. It leaves out
+// [Policy.After]. After [Policy.AfterWindows] it knows only of periods and long quotas. It leaves out
 // what is merely added or removed.
 func (p *Policy) Refills() []Refill { return p.refills }
 
-func (p *Policy) refillsAfter(before *Policy) []Refill {
-	return slices.Concat(compareCounters(before.counters(), p.counters()), p.routeRefills(before), p.prefixRefills(before))
+// noteChanges sets the refills and replacements that follow from changed counters. calendars are those of the policy before.
+func (p *Policy) noteChanges(changes []counterChange, calendars calendar.Book) {
+	p.refills = nil
+	for _, change := range changes {
+		p.refills = append(p.refills, Refill{change.after.Name, change.reason})
+	}
+	p.replacements = replacementsAmong(changes, calendars)
 }
 
-// compareCounters returns the refills among the counters after an edit.
-func compareCounters(before, after []counter) (refills []Refill) {
+// counterChange says why a counter does not find the counts of the one that it replaces.
+type counterChange struct {
+	before, after counter
+	reason        string
+}
+
+// compareCounters returns the counters that begin anew after an edit.
+func compareCounters(before, after []counter) (changes []counterChange) {
 	had, has := byName(before), byName(after)
 	var added []counter
 	for _, c := range after {
@@ -32,11 +45,18 @@ func compareCounters(before, after []counter) (refills []Refill) {
 		case len(olds) == 0:
 			added = append(added, c)
 		case !slices.ContainsFunc(olds, same):
-			refills = append(refills, Refill{c.Name, c.difference(olds[0])})
+			changes = append(changes, counterChange{olds[0], c, c.difference(olds[0])})
 		}
 	}
 	removed := slices.DeleteFunc(slices.Clone(before), func(c counter) bool { return has[c.Name] != nil })
-	return append(refills, renamed(removed, added)...)
+	moves := moved(had, has)
+	hasMoved := make(map[string]bool)
+	for _, m := range moves {
+		hasMoved[m.before.Name] = true
+		hasMoved[m.after.Name] = true
+	}
+	isMoved := func(c counter) bool { return hasMoved[c.Name] }
+	return slices.Concat(changes, moves, renamed(slices.DeleteFunc(removed, isMoved), slices.DeleteFunc(added, isMoved)))
 }
 
 // byName indexes counters. Two rules of a domain can have the same name.
@@ -48,12 +68,15 @@ func byName(counters []counter) map[string][]counter {
 	return index
 }
 
-// renamed returns the refills of added counters that replace removed ones. A policy does not say which
-// those are. So it pairs counters that differ in nothing but their names, and then those of the same kind.
-func renamed(removed, added []counter) (refills []Refill) {
+// renamed returns the added counters that replace removed ones. A policy does not say which
+// those are. So it pairs counters that differ in nothing but their names, then those of the same kind, and
+// then long quotas with the same key. Both must be in the same namespace, unless they differ in nothing but their files.
+func renamed(removed, added []counter) (changes []counterChange) {
 	for _, traits := range []func(counter) counter{
-		func(c counter) counter { c.Name, c.Period = "", ""; return c },
-		func(c counter) counter { return counter{Kind: c.Kind} },
+		func(c counter) counter { c.Name, c.Period, c.SharedBy = "", "", ""; return c },
+		func(c counter) counter { return counter{Kind: c.Kind, Namespace: c.Namespace} },
+		keyOfLongQuota,
+		withoutFile,
 	} {
 		candidates, paired := make(map[counter][]counter), make(map[string]bool)
 		for _, c := range removed {
@@ -66,22 +89,47 @@ func renamed(removed, added []counter) (refills []Refill) {
 			}
 			candidates[traits(c)], paired[c.Name], paired[olds[0].Name] = olds[1:], true, true
 			if c.shared == "" || c.difference(olds[0]) != "" { // a shared counter has a name of its own
-				refills = append(refills, Refill{c.Name, fmt.Sprintf("its name is new, and the counts of the removed %q do not carry over", olds[0].Name)})
+				reason := fmt.Sprintf("its name is new, and the counts of the removed %q do not carry over", olds[0].Name)
+				changes = append(changes, counterChange{olds[0], c, reason})
 			}
 		}
 		isPaired := func(c counter) bool { return paired[c.Name] }
 		removed, added = slices.DeleteFunc(removed, isPaired), slices.DeleteFunc(added, isPaired)
 	}
-	return refills
+	return changes
+}
+
+// keyOfLongQuota returns a counter with only the key and the namespace of a long quota. It returns any other one unchanged.
+func keyOfLongQuota(c counter) counter {
+	if !c.isLongQuota() {
+		return c
+	}
+	return counter{Key: c.Key, Namespace: c.Namespace}
+}
+
+// withoutFile returns a counter as its own file has it, so that it equals that of a renamed file.
+func withoutFile(c counter) counter {
+	c.Name = strings.TrimPrefix(c.Name, Qualify(c.Namespace, ""))
+	c.Namespace = ""
+	return c
 }
 
 // routeRefills returns the buckets whose keys change because a route has renamed a parameter.
 func (p *Policy) routeRefills(before *Policy) (refills []Refill) {
+	for ns := range p.Namespaces() {
+		if earlier, err := before.In(ns.Name); err == nil {
+			refills = append(refills, ns.routeRefills(earlier)...)
+		}
+	}
+	return refills
+}
+
+func (ns *Namespace) routeRefills(before *Namespace) (refills []Refill) {
 	byPattern := make(map[string]*Route)
 	for _, r := range before.Routes {
 		byPattern[r.pattern()] = r
 	}
-	for _, r := range p.Routes {
+	for _, r := range ns.Routes {
 		old := byPattern[r.pattern()]
 		if old == nil || old.Name == r.Name {
 			continue
@@ -117,8 +165,8 @@ func (p *Policy) prefixRefills(before *Policy) (refills []Refill) {
 	if from == to {
 		return nil
 	}
-	for _, b := range slices.Concat([]*Bucket{p.Global}, p.Buckets) {
-		if b == nil || !slices.Contains(b.Parts(), KeyCaller) && !slices.Contains(b.Key, KeyAnonymous) {
+	for _, b := range p.allBuckets() {
+		if !slices.Contains(b.Parts(), KeyCaller) && !slices.Contains(b.Key, KeyAnonymous) {
 			continue
 		}
 		if _, existed := before.BucketOrGlobal(b.Name); existed {

@@ -36,12 +36,12 @@ func TestRefusesBadRequests(t *testing.T) {
 		{p, policy.Request{Route: "GET /plain", Caller: alice, Params: map[string]string{"x": long}}, "params.x"},
 		{p, policy.Request{Route: "GET /plain", Caller: policy.Caller{Account: long}}, "caller.account"},
 		{p, policy.Request{Route: "GET /plain", Caller: policy.Caller{Account: "a", Application: long}}, "caller.application"},
-		{p, policy.Request{Route: "GET /plain", Caller: policy.Caller{Account: "a", Credential: of("user")}}, "caller.credential"},
-		{p, policy.Request{Route: "GET /plain", Caller: policy.Caller{Account: "a", Credential: of("")}}, "caller.credential"},
+		{p, policy.Request{Route: "GET /plain", Caller: policy.Caller{Account: "a", Credential: new("user")}}, "caller.credential"},
+		{p, policy.Request{Route: "GET /plain", Caller: policy.Caller{Account: "a", Credential: new("")}}, "caller.credential"},
 		{p, policy.Request{Route: "GET /plain", Caller: alice, When: []string{"nope"}}, "when"},
 		{p, policy.Request{Route: "GET /plain", Caller: alice, Test: &policy.Test{}}, "test"},
-		{testing1, policy.Request{Route: "GET /plain", Caller: alice, Test: &policy.Test{Enforce: true, GlobalLimit: of(int64(0))}}, "test.global_limit"},
-		{testing1, policy.Request{Route: "GET /plain", Caller: alice, Test: &policy.Test{GlobalLimit: of(int64(1 << 32))}}, "test.global_limit"},
+		{testing1, policy.Request{Route: "GET /plain", Caller: alice, Test: &policy.Test{Enforce: true, GlobalLimit: new(int64(0))}}, "test.global_limit"},
+		{testing1, policy.Request{Route: "GET /plain", Caller: alice, Test: &policy.Test{GlobalLimit: new(int64(1 << 32))}}, "test.global_limit"},
 	} {
 		err := c.policy.Plan(new(policy.Plan), testKeys, &c.req, direct)
 		var field *policy.FieldError

@@ -17,8 +17,8 @@ func (p *Policy) WithSaved(text string, now time.Time) *Policy {
 			}
 		}
 	}
-	book, _, _ := p.decodePeriods(periods)
+	book, _ := decodePeriods(periods)
 	with := p.after(history).WithCalendars(p.calendars.Merge(book, now))
-	with.refills = nil // they were reported when the policy was loaded
+	with.noteChanges(nil, nil) // they were reported when the policy was loaded
 	return with
 }

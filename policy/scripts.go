@@ -41,10 +41,11 @@ func (m *matcher) appendScripts(dst []match, method string, segments []string) [
 	return dst
 }
 
-// listedSegments returns how many segments at the start of a path are prefixes that the policy itself lists.
+// listedSegments returns how many segments at the start of a path are prefixes that the policy itself lists. The prefixes
+// of a [RouteSet] are only guesses, so they free no script.
 func (m *matcher) listedSegments(segments []string) (n int) {
 	for _, p := range m.prefixes[1:] { // the first is built in
-		if p.begins(segments[n:]) {
+		if p[0] != anySegment && p.begins(segments[n:]) {
 			n += len(p)
 		}
 	}

@@ -46,10 +46,10 @@ func TestPathAfterAScriptCountsForTheScript(t *testing.T) {
 }
 
 func TestEndingsOfScripts(t *testing.T) {
-	for _, ending := range strings.Fields(".php .phtml .phar .cgi .fcgi .pl .py .aspx .ashx .asmx") {
+	for ending := range strings.FieldsSeq(".php .phtml .phar .cgi .fcgi .pl .py .aspx .ashx .asmx") {
 		expectMatches(t, routed("POST /a"+ending), map[string]string{"/a" + ending + "/x": "nothing + POST /a" + ending})
 	}
-	for _, ending := range strings.Fields(".json .html .git .php.txt php") {
+	for ending := range strings.FieldsSeq(".json .html .git .php.txt php") {
 		expectMatches(t, routed("POST /a"+ending), map[string]string{"/a" + ending + "/x": "nothing"})
 	}
 }

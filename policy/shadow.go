@@ -5,7 +5,7 @@ import "slices"
 // Skip says that a bucket in shadow mode has not counted a request, which it would make fail if it were enforced.
 type Skip struct {
 	Bucket *Bucket
-	Needs  string // the field that the request lacks, such as caller.account
+	Needs  string // Needs is the field that the request lacks, such as caller.account.
 }
 
 // skip notes that the request lacks a field for a bucket in shadow mode.

@@ -1,17 +1,14 @@
 package policy
 
-import (
-	"time"
-
-	"weir/leaky"
-)
+import "weir/leaky"
 
 // A lockout learns of a failure only after the guess, so guesses that arrive together would all pass it. So a lockout also
 // counts each try when it begins, in a quota with the same limit and subject. A success clears both.
 //
-// The window is short, because a try can stay counted without a failure: the handler may crash, and a full node or one of
-// an earlier release may not clear it. The two counts are separate, so up to limit-1 earlier failures add to the guesses.
-const triesWindow = 10 * time.Second
+// The window is short, because a try can stay counted without a failure: the handler may crash, and a full node may not clear it. The
+// reset of a quota with so short a window does not wait for the replica, so a right login does not either. The two counts are separate,
+// so up to limit-1 earlier failures add to the guesses.
+const triesWindow = leaky.BriefWindow
 
 // CountsTries reports whether the rule is a lockout that also counts tries. Without succeed, right guesses would use them up.
 func (r *OperationRule) CountsTries() bool { return r.Kind == LockoutRule && r.ClearedBySucceed }

@@ -9,21 +9,21 @@ import (
 // Warning says that a bucket has not counted a valid request as its sender probably expects.
 type Warning struct {
 	Bucket *Bucket
-	Detail string // continues the name of the bucket
+	Detail string // Detail continues a sentence that begins with the name of the bucket.
 }
 
 // warnOfUncountedCost warns if a request has a cost that no bucket of the policy counts. If one does, even
 // on another route, the application may send a cost with all its requests.
 func (p *planner) warnOfUncountedCost(buckets []*Bucket) {
 	hasCost := p.req.Cost != nil && *p.req.Cost != 0
-	if !hasCost || p.policy.countsCost || len(buckets) == 0 {
+	if !hasCost || p.plan.Namespace.countsCost || len(buckets) == 0 {
 		return
 	}
 	if p.req.Undo != nil || slices.ContainsFunc(buckets, p.req.restores) {
 		return
 	}
 	b := buckets[0]
-	if b == p.policy.Global && len(buckets) > 1 {
+	if b.Scope == ScopeGlobal && len(buckets) > 1 {
 		b = buckets[1]
 	}
 	p.plan.Warning = Warning{b, "has ignored the request's cost, because no bucket of the policy has counts: cost; add that to the bucket that should count it"}
@@ -40,16 +40,16 @@ func (p *planner) warnOfCost(b *Bucket, buckets []*Bucket) {
 	case b.Cost != "":
 	case b.CountsCost():
 		p.plan.Warning = Warning{b, "has ignored the request's costs; send the number in the field cost"}
-	case settles && slices.Contains(req.Buckets, b.Name) && p.plan.Warning.Bucket == nil:
+	case settles && slices.Contains(req.Buckets, req.NameOf(b)) && p.plan.Warning.Bucket == nil:
 		p.plan.Warning = Warning{b, "counts requests, and has ignored the cost; leave it out to settle one request"}
 	}
 }
 
 // warnOfReceipts warns if a refund with receipts has found no count in one of its buckets. A count that has expired is found.
-func (p *Policy) warnOfReceipts(plan *Plan, req *Request) {
+func (p *Plan) warnOfReceipts(req *Request) {
 	for _, name := range req.Undo {
-		if b, ok := p.BucketOrGlobal(name); ok && !slices.Contains(plan.Buckets, b) {
-			plan.Warning = Warning{b, "has refunded nothing, because its receipt is for another count; " +
+		if b, ok := p.names.bucketOrGlobal(name); ok && !slices.Contains(p.Buckets, b) {
+			p.Warning = Warning{b, "has refunded nothing, because its receipt is for another count; " +
 				"send the caller, route and params of the take"}
 			return
 		}

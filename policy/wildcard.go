@@ -16,9 +16,9 @@ const (
 // a long one: the cost then grows with the sum of value and patterns, not with their product.
 type wildcardMatcher struct {
 	value   string
-	scans   int
-	index   *suffixarray.Index
-	offsets map[string][]int // of the parts that were found, sorted
+	scans   int                // scans counts the searches so far. The index is built only after scansBeforeIndex of them.
+	index   *suffixarray.Index // index is nil until it is needed.
+	offsets map[string][]int   // offsets has the sorted offsets of each part that the index has found.
 }
 
 // matches reports whether the value matches a pattern with at least one *.

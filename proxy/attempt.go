@@ -11,12 +11,13 @@ import (
 // An attempt sends a request over one connection of HTTP/1.1.
 type attempt struct {
 	request *http.Request
-	body    *body // may be nil
+	body    *body // body is nil if the request has none.
 
-	conn         net.Conn
-	wasIdle      bool // conn comes from the pool. It may have been dialled for another request, and never been used
-	isReuse      bool // conn has carried a request before
-	stopWatching func() bool
+	conn net.Conn // conn is nil until the transport has a connection.
+	// wasIdle says that conn comes from the pool. It may have been dialled for another request, and never been used.
+	wasIdle      bool
+	isReuse      bool        // isReuse says that conn has carried a request before.
+	stopWatching func() bool // stopWatching keeps the close of conn from interrupting the read of body. It is nil without a body.
 }
 
 func newAttempt(r *http.Request) *attempt { return &attempt{request: r, body: visitOf(r).body} }

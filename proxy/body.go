@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"sync/atomic"
 	"time"
+
+	"weir/internal/socket"
 )
 
 // defaultStallTime is how long a body may stall once the application or the visitor has gone.
@@ -15,7 +17,7 @@ const defaultStallTime = time.Second
 type body struct {
 	request   *http.Request
 	stallTime time.Duration
-	end       atomic.Int32 // only the first counts
+	end       atomic.Int32 // end is notEnded, or how the body has ended. Only the first end counts.
 }
 
 // The ends of a body.
@@ -89,6 +91,12 @@ func (b *body) isStream() bool { return b != nil && b.request.ProtoMajor == 2 }
 
 // hasBroken reports whether the visitor has left in the middle of its body, or sent a malformed one. b may be nil.
 func (b *body) hasBroken() bool { return b != nil && b.end.Load() == broken }
+
+// HasLostVisitor tells Limit whether the visitor of a request that waits for a slot has left. With HTTP/1, net/http notices
+// that only after the end of the body. Limit would otherwise read the body ahead, which takes memory.
+func (v *visit) HasLostVisitor() bool {
+	return v.hasUnreadBody() && socket.Closed(connOf(v.request).Conn)
+}
 
 // hasUnreadBody reports whether a part of the body stands before the connection's next request.
 func (v *visit) hasUnreadBody() bool {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"iter"
 	"net/http"
 	"slices"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	weir "weir/clients/go"
 	"weir/internal/apikey"
 	"weir/internal/clientip"
+	"weir/internal/forwarded"
 	"weir/policy/fastjson"
 )
 
@@ -41,8 +43,8 @@ func ParseHeaders(pairs []string, trustedHops int) (Headers, error) {
 		switch {
 		case !httpguts.ValidHeaderFieldName(name):
 			return nil, fmt.Errorf("%q names no header; write FIELD=HEADER, such as key=Authorization", pair)
-		case name == "Host":
-			return nil, fmt.Errorf("%s: a host has many spellings, each with a limit of its own; let your proxy set another header", field)
+		case name == "Host" && !strings.HasPrefix(field, "params."):
+			return nil, fmt.Errorf("%s: only a param can come from Host; write params.NAME=Host", field)
 		case h[field] != "":
 			return nil, fmt.Errorf("%s has two headers; give one", field)
 		}
@@ -105,6 +107,8 @@ func (p *Proxy) describe(r *http.Request, to *weir.Request) (limited bool) {
 	v := visitOf(r)
 	to.Method = v.request.Method
 	to.Path = v.path // Limit would escape it anew
+	to.FailsClosed = p.config.Closed != nil && p.config.Closed.MayMatch(to.Method, to.Path)
+	to.Preflight = v.isPreflight
 	if p.config.TrustedHops > 0 {
 		to.Caller.IP = cmp.Or(p.forwardedAddress(r), to.Caller.IP, "127.0.0.1") // the peer of a Unix socket has no address
 	} else if r.Header["X-Forwarded-For"] != nil && isNearby(to.Caller.IP) {
@@ -120,26 +124,35 @@ func (p *Proxy) describe(r *http.Request, to *weir.Request) (limited bool) {
 		case "key": // nobody has verified it, so it is no account: each invented one would get a fresh limit
 			to.Params[apikey.Param] = v.keyParam(to.Caller.IP)
 		default:
+			if forwarded.IsHostHeader(name) {
+				value, _ = p.hostIn(r, name)
+			}
 			to.Params[strings.TrimPrefix(field, "params.")] = value
 		}
 	}
 	return true
 }
 
-// plansOf returns the plans in the headers of flags and scopes. Only commas separate flags: a visitor may be in a group such as
-// "Printer Admins", which is not the plan Admins.
+// looksLikePreflight reports whether a browser could have sent the request as a CORS preflight. It sends neither a body nor
+// a key, with which a handler that ignores the method would do its work.
+func (v *visit) looksLikePreflight() bool {
+	r := v.request
+	asksForAccess := r.Header.Get("Origin") != "" && r.Header.Get("Access-Control-Request-Method") != ""
+	return r.Method == http.MethodOptions && asksForAccess && r.ContentLength == 0 && v.keyHash == ""
+}
+
+// plansOf returns the plans in the headers of flags and scopes.
 func (p *Proxy) plansOf(sent http.Header) []string {
 	var plans []string
-	for name := range strings.SplitSeq(p.listIn(sent, "flags", ","), ",") {
-		switch name = strings.Trim(name, " \t"); {
-		case strings.ContainsFunc(name, unicode.IsSpace):
+	for _, name := range p.firstNames(forwarded.Flags(sent.Get(p.config.Headers["flags"]))) {
+		if strings.ContainsFunc(name, unicode.IsSpace) {
 			p.warnings.log("the header of --header flags has a name with a space, which is no plan and is ignored; "+
 				"let your proxy send only plans, or for OAuth use --header scopes", "name", name[:min(len(name), maxLoggedName)])
-		case name != "":
-			plans = append(plans, name)
+			continue
 		}
+		plans = append(plans, name)
 	}
-	plans = append(plans, splitList(p.listIn(sent, "scopes", ", \t"))...)
+	plans = append(plans, p.firstNames(forwarded.Scopes(sent.Get(p.config.Headers["scopes"])))...)
 	if len(plans) > fastjson.MaxStrings {
 		p.warnings.log(tooManyPlans, "names", len(plans))
 	}
@@ -149,14 +162,20 @@ func (p *Proxy) plansOf(sent http.Header) []string {
 const tooManyPlans = "the header of --header flags or scopes has more than 8 KB or 1,024 names, so its last ones are ignored; " +
 	"let your proxy send only plans"
 
-// listIn returns the header of a field. A long list loses whole names, because the start of one may name another plan.
-func (p *Proxy) listIn(sent http.Header, field, separators string) string {
-	list := sent.Get(p.config.Headers[field])
-	if len(list) <= maxFlags {
-		return list
+// firstNames returns the names that fit into a list of maxFlags bytes. A long list loses whole names, because the start of
+// one may name another plan.
+func (p *Proxy) firstNames(all iter.Seq[string]) (names []string) {
+	size := 0
+	for name := range all {
+		size += len(name)
+		if size > maxFlags {
+			p.warnings.log(tooManyPlans, "kept", len(names))
+			break
+		}
+		names = append(names, name)
+		size += len(",")
 	}
-	p.warnings.log(tooManyPlans, "bytes", len(list))
-	return list[:strings.LastIndexAny(list[:maxFlags+1], separators)+1]
+	return names
 }
 
 // WarnsOfProxies turns off the warning of Limit about a proxy in front, whose remedy is for programs. describe has its own.

@@ -79,11 +79,59 @@ func TestRequestWithoutAParamGets400(t *testing.T) {
 	t.Parallel()
 	s := startSite(t, keyedBy("org"), serve(t, echoHeaders), behindProxy, withHeaders(t, "params.org=X-Org"))
 	same(t, "without", s.status("GET /"), 400)
-	same(t, "a preflight", s.status("OPTIONS /", preflight...), 400)
+	same(t, "OPTIONS", s.status("OPTIONS /"), 400)
 	_, seen := s.open("GET /", "X-Org: acme", "Connection: X-Org").answer()
 	same(t, "hidden from the application", seen, "map[X-Org:[acme]]")
 	same(t, "again", s.status("GET /", "X-Org: acme"), 429)
 	same(t, "outcomes", s.outcomes(), "invalid 2, refused 1, served 1")
+}
+
+// statusAt returns the status of a request with that Host.
+func (s *site) statusAt(host string, headers ...string) int {
+	s.t.Helper()
+	return dial(s.t, s.address).send(strings.Replace(head("GET /", headers...), "example.com", host, 1)).status()
+}
+
+func TestNoSpellingOfAHostHasAFreshLimit(t *testing.T) {
+	t.Parallel()
+	for _, header := range []string{"host", "X-Forwarded-Host"} { // without a proxy in front, weir sets the second from the first
+		s := startSite(t, keyedBy("site"), serve(t, ok), withHeaders(t, "params.site="+header))
+		same(t, header, s.statusAt("shop.example"), 200)
+		for host, want := range map[string]int{
+			"SHOP.example": 429, "shop.example:81": 429, "shop.example.": 429, "shop.example:1,x": 400, "blog.example": 200,
+		} {
+			same(t, header+": "+host, s.statusAt(host, "X-Forwarded-Host: forged.example"), want)
+		}
+		same(t, header+" in the request line", s.status("GET http://shop.example/"), 429)
+	}
+}
+
+func TestProxyInFrontNamesTheHost(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, keyedBy("site"), serve(t, echoHeaders), behindProxy, withHeaders(t, "params.site=X-Forwarded-Host"))
+	_, seen := s.open("GET /", "X-Forwarded-Host: Shop.Example:8443").answer()
+	same(t, "what the application gets", seen, "map[X-Forwarded-Host:[Shop.Example:8443]]")
+	for host, want := range map[string]int{
+		"shop.example.": 429, "shop.example, shop.example": 429, "forged.example, shop.example": 400, "": 400, "blog.example": 200,
+	} {
+		same(t, host, s.status("GET /", "X-Forwarded-Host: "+host), want)
+	}
+}
+
+// An optional bucket would skip a request whose host counted as missing.
+func TestListOfHostsDoesNotPassAnOptionalBucket(t *testing.T) {
+	t.Parallel()
+	policy := strings.Replace(keyedBy("site"), "limit: 1", "optional: true, limit: 1", 1)
+	s := startSite(t, policy, serve(t, ok), withHeaders(t, "params.site=Host"))
+	same(t, "status", s.statusAt("shop.example:1,x"), 400)
+}
+
+func TestOtherParamsKeepTheirSpelling(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, keyedBy("org"), serve(t, ok), withHeaders(t, "params.org=X-Org"))
+	for _, org := range []string{"acme", "ACME", "acme:1", "acme.", "acme, inc"} {
+		same(t, org, s.status("GET /", "X-Org: "+org), 200)
+	}
 }
 
 func TestWarnsOfHopsThatGiveAllVisitorsOneCount(t *testing.T) {
@@ -156,6 +204,14 @@ func TestOnlyCommasSeparatePlansButSpacesSeparateScopes(t *testing.T) {
 		{"scopes", "read,Admins", "2", ""},
 		{"scopes", "read", "1", ""},
 		{"flags scopes", "read Admins", "2", remedy},
+		{"flags", `["Printer", "Admins"]`, "2", ""},
+		{"flags", "WyJBZG1pbnMiXQ==", "2", ""}, // ["Admins"]
+		{"flags", `["Printer,Admins,Junior"]`, "1", ""},
+		{"flags", `["Admins",` + strings.Repeat(`"a group",`, 1000) + `"x"]`, "2", remedy},
+		{"flags", `["` + strings.Repeat("x,Admins,", 1000) + `"]`, "1", "let your proxy send only plans"},
+		{"scopes", `["read","Admins"]`, "2", ""},
+		{"scopes", "WyJBZG1pbnMiXQ==", "2", ""},
+		{"scopes", `["Printer Admins Junior"]`, "1", ""},
 	} {
 		pairs := []string{"account=X-User"}
 		for field := range strings.FieldsSeq(c.fields) {

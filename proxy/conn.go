@@ -20,26 +20,27 @@ const defaultLingerTime = 5 * time.Second
 // It counts its requests itself. To net/http, a connection is still active while it waits for the body of a refused request.
 type conn struct {
 	net.Conn
-	listener     *listener
-	host         string
-	requests     atomic.Int32
-	state        atomic.Int32 // an http.ConnState
-	quietSince   atomic.Int64 // the end of the last request
-	waitingSince atomic.Int64 // 0 outside Read
-	isHTTP1      atomic.Bool  // it has had a request of HTTP/1
-	isAllowed    atomic.Bool  // a request has been allowed since the connection was idle
-	hasGoAway    atomic.Bool
-	isClosing    atomic.Bool
+	listener   *listener
+	host       string
+	requests   atomic.Int32 // requests counts the requests whose handlers are running.
+	state      atomic.Int32 // state holds an http.ConnState.
+	quietSince atomic.Int64 // quietSince is when the last request ended, or the connection was accepted, on the clock of [now].
+	// waitingSince is when the current Read began, on the same clock. It is 0 outside Read, but goAway also sets it.
+	waitingSince atomic.Int64
+	isHTTP1      atomic.Bool // isHTTP1 says that the connection has had a request of HTTP/1.
+	isAllowed    atomic.Bool // isAllowed says that a request has been allowed since the connection was last idle.
+	hasGoAway    atomic.Bool // hasGoAway says that goAway has asked the peer to close the connection.
+	isClosing    atomic.Bool // isClosing says that Close was called. The connection lingers until abort.
 
-	// These are for [lanes], whose lock protects them.
-	lane  *lane
-	calls int
+	// lanes.mu protects the following two fields.
+	lane  *lane // lane carries the connection's calls to an application of h2c. It is valid while calls is above 0.
+	calls int   // calls counts those calls under way.
 
-	// These are for [longHeads].
-	awaitsHead   atomic.Bool // what the server reads next begins or continues a head of HTTP/1
-	head         headMeter   // only for the goroutine that reads heads
-	charge       atomic.Int64
-	isTurnedAway atomic.Bool
+	// [longHeads] bounds the memory of heads with the following fields.
+	awaitsHead   atomic.Bool  // awaitsHead says that what the server reads next begins or continues a head of HTTP/1.
+	head         headMeter    // head measures that head. Only the goroutine that reads heads may use it.
+	charge       atomic.Int64 // charge is the bytes for which the present head is charged. It changes under longHeads.mu.
+	isTurnedAway atomic.Bool  // isTurnedAway says that the head was refused for lack of memory, so the connection must close.
 }
 
 type connKey struct{}

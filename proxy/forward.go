@@ -128,6 +128,7 @@ func (p *Proxy) rewrite(r *httputil.ProxyRequest) {
 			keep(name) // without a further hop, so that the application's settings stay right
 		}
 	}
+	deductWait(out, time.Since(v.arrivedAt))
 	if tunnels.MatchString(out.Get("Upgrade")) {
 		out.Del("Upgrade")
 		out.Del("Connection")

@@ -68,12 +68,12 @@ func withBody(r *http.Request, body io.ReadCloser) *http.Request {
 type keptBody struct {
 	from     io.ReadCloser
 	keepTime time.Duration
-	size     int
-	data     []byte // nil once size exceeds maxKept
-	isBegun  atomic.Bool
+	size     int         // size counts the bytes that were read.
+	data     []byte      // data has those bytes. It is nil once size exceeds maxKept.
+	isBegun  atomic.Bool // isBegun says that the transport has begun to read.
 
-	decided    chan struct{} // closed when isPassedOn is final
-	isPassedOn atomic.Bool   // the second try closes from
+	decided    chan struct{} // decided is closed when isPassedOn is final.
+	isPassedOn atomic.Bool   // isPassedOn says that a second try now owns the reader in from, and will close it.
 }
 
 func (t *transport) keep(body io.ReadCloser) *keptBody {

@@ -12,7 +12,7 @@ const (
 	lineMemory = 200      // that net/http needs for a header besides its bytes
 )
 
-// longHeads bounds the memory of the heads of HTTP/1. One of 10,000 short lines takes a megabyte until its request ends.
+// longHeads bounds the memory of the heads of HTTP/1. One of 500 short lines takes up to 100 KB until its request ends.
 //
 // What heads have beyond freeHead shares a budget. If that is exceeded, the longest head whose request has not begun is
 // turned away. A request that has begun keeps its charge, and is never turned away.
@@ -26,10 +26,11 @@ const (
 type longHeads struct {
 	warnings *warnings
 
-	mu       sync.Mutex
-	left     int64              // of the budget, in bytes
-	arriving map[*conn]struct{} // those beyond freeHead whose request has not begun
-	reserve  int64              // bytes left for the charges of heads that are turned away, until their connections end
+	mu       sync.Mutex         // mu protects the fields below.
+	left     int64              // left is the unused part of the budget, in bytes. It can be negative.
+	arriving map[*conn]struct{} // arriving has the heads beyond freeHead whose request has not begun.
+	// reserve is the bytes left for the charges of heads that are turned away, until their connections end. It can be negative.
+	reserve int64
 }
 
 // charge accounts for a head that has reached that size. It reports whether the head may go on.
@@ -103,9 +104,9 @@ func (h *longHeads) release(c *conn) { h.charge(c, 0, true) }
 
 // A headMeter estimates the memory of a head while it arrives. It leaves out the body, which may begin in the same read.
 type headMeter struct {
-	size     int
-	hasText  bool // the present line is not blank
-	hasEnded bool
+	size     int  // size is the estimate so far, in bytes.
+	hasText  bool // hasText says that the present line is not blank.
+	hasEnded bool // hasEnded says that the blank line after the head has arrived.
 }
 
 func (m *headMeter) add(p []byte) {

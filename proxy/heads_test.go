@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"log/slog"
@@ -9,6 +10,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"golang.org/x/net/http2"
+	"golang.org/x/net/http2/hpack"
 
 	"weir/tests/kit/nodetest"
 )
@@ -98,10 +102,10 @@ func TestHeadThatIsGivenUpHoldsNothing(t *testing.T) {
 
 func TestEachLineOfAHeadCounts(t *testing.T) {
 	t.Parallel()
-	lines := "GET / HTTP/1.1\r\nHost: a\r\n" + strings.Repeat("a:\r\n", 700)
+	lines := "GET / HTTP/1.1\r\nHost: a\r\n" + strings.Repeat("a:\r\n", maxHeaderLines-1)
 	for name, text := range map[string]string{"unfinished": lines, "whole": lines + "\r\n"} {
 		t.Run(name, func(t *testing.T) {
-			s := startSite(t, strict, serve(t, ok), withBudget(100_000))
+			s := startSite(t, strict, serve(t, ok), withBudget(50_000))
 			c := s.open("GET /")
 			same(t, "the connection's first request", c.status(), 200)
 			awaitClosed(t, c.send(text))
@@ -109,7 +113,38 @@ func TestEachLineOfAHeadCounts(t *testing.T) {
 			s.awaitRequests(0)
 			same(t, "held", s.held(), 0)
 			same(t, "remaining", s.remaining(), 1)
+			same(t, "warnings", strings.Count(s.logged.String(), "long headers"), 1)
 		})
+	}
+}
+
+// withoutLimitOfLines keeps the application from answering 431 itself. The proxy adds some lines to each head.
+func withoutLimitOfLines(app *http.Server) { app.MaxHeaderValueCount = 1 << 20 }
+
+func TestHeadMayHave500Lines(t *testing.T) {
+	t.Parallel()
+	count := func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, len(r.Header["A"])) }
+	s := startSite(t, strict, serveH2C(t, count, withoutLimitOfLines))
+	lines := slices.Repeat([]string{"A: b"}, 499) // Host is the 500th
+	_, arrived := s.open("GET /", lines...).answer()
+	same(t, "lines at the application", arrived, "499")
+	same(t, "501 lines", s.status("GET /", append(lines, "A: b")...), 431)
+	same(t, "remaining", s.remaining(), 1)
+}
+
+func TestHeadOfHTTP2MayHave500Fields(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, strict, serveH2C(t, ok, withoutLimitOfLines))
+	for count, want := range map[int]string{500: "200", 501: "431"} {
+		var block bytes.Buffer
+		fields := hpack.NewEncoder(&block)
+		pseudo := [][2]string{{":method", "GET"}, {":scheme", "http"}, {":authority", "a"}, {":path", "/"}}
+		for _, field := range append(pseudo, slices.Repeat([][2]string{{"cookie", "a=b"}}, count-len(pseudo))...) {
+			must(t, fields.WriteField(hpack.HeaderField{Name: field[0], Value: field[1]}))
+		}
+		f := dialHTTP2(t, s.address)
+		must(t, f.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, BlockFragment: block.Bytes(), EndHeaders: true, EndStream: true}))
+		same(t, fmt.Sprint(count, " fields"), awaitFrame[*http2.MetaHeadersFrame](f).PseudoValue("status"), want)
 	}
 }
 

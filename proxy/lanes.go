@@ -27,12 +27,12 @@ type lanes struct {
 	all [maxLanes]lane
 }
 
-// A lane has one connection, or more after a GOAWAY or at the application's limit of streams. While it has none, each of
-// its calls dials, and the transport closes all connections but one.
+// A lane is a transport of its own to the application. It has one connection, or more after a GOAWAY or at the application's limit of
+// streams. While it has none, each of its calls dials, and the transport closes all connections but one.
 type lane struct {
 	*http.Transport
-	calls int
-	sweep *time.Timer // closes its connections when it has had no calls for upstreamIdle
+	calls int         // calls counts the lane's calls under way. lanes.mu protects it.
+	sweep *time.Timer // sweep closes the lane's connections when it has had no calls for upstreamIdle.
 }
 
 func newLanes(http1 *http.Transport, window int) *lanes {

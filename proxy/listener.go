@@ -23,19 +23,20 @@ type listener struct {
 	net.Listener
 	isBehindProxy bool
 	warnings      *warnings
-	places        chan struct{} // has a value for each connection
-	closed        context.Context
+	places        chan struct{}   // places has a value for each open connection. Its capacity is the bound.
+	closed        context.Context // closed ends when Close calls stop.
 	stop          context.CancelFunc
 
-	lingerTime time.Duration
-	silence    time.Duration
-	patience   time.Duration // of a new connection, before a silent one makes room
-	wantsRoom  atomic.Bool   // the next response should close its connection
-	heads      longHeads
+	lingerTime time.Duration // lingerTime is how long a peer may go on sending after its last answer.
+	silence    time.Duration // silence is how long a connection of a proxy in front must be silent before it is closed for a new one.
+	// patience is how long a new connection waits for a response to make room, before a silent connection is closed instead.
+	patience  time.Duration
+	wantsRoom atomic.Bool // wantsRoom says that the next response of HTTP/1 should close its connection.
+	heads     longHeads
 
-	mu     sync.Mutex
+	mu     sync.Mutex // mu protects the fields below.
 	conns  map[*conn]struct{}
-	byHost map[string]int
+	byHost map[string]int // byHost counts the connections of each host.
 }
 
 func newListener(inner net.Listener, c Config, w *warnings) *listener {

@@ -17,7 +17,7 @@ const maxFrameSize = 16 << 10
 // option for less. A server of net/http allows 1 MiB.
 type smallFrames struct {
 	net.Conn
-	in io.Reader // nil before the first Read
+	in io.Reader // in yields the changed SETTINGS, and then the rest of the connection. It is nil before the first Read.
 }
 
 // Read implements [net.Conn].

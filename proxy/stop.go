@@ -16,9 +16,9 @@ const (
 	pollInterval = 5 * time.Millisecond
 )
 
-// Close accepts no further connections, and waits for the requests of the present ones until ctx ends. It then closes
-// all connections, and waits for the release of their slots. It fails if it has cut off anything but WebSockets and
-// event streams, which need not end.
+// Close accepts no further connections, gives the requests that wait for a slot a last try, and waits for all requests
+// until ctx ends. It then closes all connections, and waits for the release of their slots. It fails if it has cut off
+// anything but WebSockets and event streams, which need not end.
 func (p *Proxy) Close(ctx context.Context) error {
 	p.drain(ctx)
 	cutsOff := p.finite.Load() > 0
@@ -42,7 +42,8 @@ func (p *Proxy) Close(ctx context.Context) error {
 // and notice the last answer up to 500 ms late.
 func (p *Proxy) drain(ctx context.Context) {
 	p.isStopping.Store(true)
-	p.listener.Listener.Close() // a connection that is accepted may still wait for its place
+	p.config.Limits.StopWaiting() // A request that got its slot later might not end in time.
+	p.listener.Listener.Close()   // a connection that is accepted may still wait for its place
 	firstGrace := cmp.Or(p.config.firstGrace, defaultFirstGrace)
 	if p.upstream.h2c != nil {
 		p.sendGoAway(ctx, firstGrace)

@@ -41,13 +41,13 @@ func isUpstream(u *url.URL) bool {
 // A transport sends requests to the application. It sets no timeout for responses, and ignores HTTP_PROXY.
 type transport struct {
 	http1 *http.Transport
-	fresh *http.Transport // http1 with a new connection for each request
-	h2c   *lanes          // nil unless the application speaks it
+	fresh *http.Transport // fresh is like http1, but makes a new connection for each request.
+	h2c   *lanes          // h2c is nil unless the application speaks h2c.
 
-	keepTime time.Duration // tests raise it
+	keepTime time.Duration // keepTime is the constant of that name, unless a test raises it.
 
-	hasReused      atomic.Bool // the application has answered twice on one connection
-	hasFailedReuse atomic.Bool
+	hasReused      atomic.Bool // hasReused says that the application has ever answered twice on one connection.
+	hasFailedReuse atomic.Bool // hasFailedReuse says that a request has ever failed on a used connection.
 }
 
 // responseWindow returns how many bytes of an h2c response may wait for the visitor. A slow reader fills its window, so

@@ -256,7 +256,7 @@ type zeros struct{}
 func (zeros) Read(p []byte) (int, error) { return len(p), nil }
 
 func TestBadAddressesOfApplications(t *testing.T) {
-	for _, text := range strings.Fields("127.0.0.1:3000 localhost:3000 http://a/app http://a?b http://u:p@a ftp://a unix://a.sock http://") {
+	for text := range strings.FieldsSeq("127.0.0.1:3000 localhost:3000 http://a/app http://a?b http://u:p@a ftp://a unix://a.sock http://") {
 		_, err := ParseUpstream(text)
 		same(t, text, err != nil, true)
 	}

@@ -20,14 +20,14 @@ const (
 // An upstreamConn is a connection to the application.
 type upstreamConn struct {
 	net.Conn
-	open   context.Context // ends with Close
+	open   context.Context // open ends when Close calls end.
 	end    context.CancelFunc
-	isUsed atomic.Bool
+	isUsed atomic.Bool // isUsed says that the connection has been given a request.
 
-	writing   sync.Mutex // keeps the order of writes, as a socket's own lock does
-	room      int        // for further bytes in collected
-	collected []byte
-	flushing  *time.Timer // nil unless it collects
+	writing   sync.Mutex  // writing protects the fields below, and keeps the order of writes, as a socket's own lock does.
+	room      int         // room is how many further bytes Write may hold back.
+	collected []byte      // collected has the bytes that Write has held back.
+	flushing  *time.Timer // flushing sends them at the time limit. It is nil unless the connection collects.
 }
 
 func newUpstreamConn(c net.Conn) *upstreamConn {

@@ -13,7 +13,7 @@ type warnings struct {
 	to *slog.Logger
 
 	mu       sync.Mutex
-	loggedAt map[string]time.Time
+	loggedAt map[string]time.Time // loggedAt has when each message was last logged. mu protects it.
 }
 
 // log logs a warning, whose message must be a constant.

@@ -14,8 +14,9 @@ const ackMemory = time.Minute
 // udpAcks remembers which members have answered a probe over UDP, to tell a slow member from a closed port.
 // It implements [memberlist.PingDelegate].
 type udpAcks struct {
-	mu   sync.Mutex
-	last map[string]time.Time // by name
+	mu sync.Mutex
+	// last has the time of each member's latest answer, by the member's name. It is nil before the first answer. mu protects it.
+	last map[string]time.Time
 }
 
 func (*udpAcks) AckPayload() []byte { return nil }

@@ -20,9 +20,11 @@ var (
 
 // JoinError says why this node cannot join the members at an address.
 type JoinError struct {
-	Address string // host:port
+	// Address is the host:port of a seed or a failed member.
+	Address string
 	Err     error
-	Since   time.Time // first failure in a row
+	// Since is when the present series of failures at this address began.
+	Since time.Time
 }
 
 func (e *JoinError) Error() string { return e.Address + ": " + e.Err.Error() }
@@ -39,7 +41,7 @@ func (r *Ring) Alone() bool { return r.roster.alone.Load() }
 // attempt.
 func (r *Ring) JoinErrors() []*JoinError { return r.roster.joinErrors() }
 
-// plainErrors are causes in few words, by the part of the library's text that shows them.
+// plainErrors translates the errors of the gossip library. The first entry whose part occurs in an error's text gives the cause.
 var plainErrors = []struct {
 	part string
 	err  error

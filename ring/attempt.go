@@ -8,10 +8,14 @@ import (
 // attempt runs a job in the background, one run at a time. A run that times out doubles the time of the next one. Only
 // one goroutine may use an attempt.
 type attempt struct {
-	timeout time.Duration // of the next run
-	most    time.Duration // bounds timeout
-	result  chan outcome  // nil unless a run is under way, or has ended unnoticed
-	err     error         // of the last run that was seen to end
+	// timeout is the time that the next run gets.
+	timeout time.Duration
+	// most is the longest that timeout can become.
+	most time.Duration
+	// result receives the outcome of a run. It is nil unless a run is under way, or has ended and is not yet collected.
+	result chan outcome
+	// err is the error of the last run that await or poll has collected. Before the first, it is what the creator has set.
+	err error
 }
 
 // outcome says how a run has ended.
@@ -34,7 +38,7 @@ func (a *attempt) begin(runs *sync.WaitGroup, job func(timeout time.Duration) er
 	})
 }
 
-// await waits for the run until stop is closed, and reports whether it has ended. Otherwise it goes on.
+// await waits for the run until stop is closed, and reports whether the run has ended. A run that has not ended goes on.
 func (a *attempt) await(stop <-chan struct{}) bool {
 	select {
 	case o := <-a.result:

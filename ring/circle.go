@@ -11,8 +11,11 @@ import (
 // circle has the points of the hash ring, as the ring library has them. The library places the owners. It would have
 // to sort all points again for each member to find the successors, and knows no zones.
 type circle struct {
-	members []int16         // of the points, in their order on the ring
-	starts  [Partitions]int // the first point at or after each partition
+	// members has the member of each point, as an index into the list of members. The points are in their order on the ring.
+	members []int16
+	// starts has for each partition the index of the first point at or after the partition's hash, or len(members) if there is
+	// none.
+	starts [Partitions]int
 }
 
 // newCircle returns the ring of the active members.

@@ -13,6 +13,6 @@
 // misses, because gossip alone never heals a split. Members with another protocol, and those
 // whose name is in use at another address, are refused by both sides.
 //
-// Gossip is by hashicorp/memberlist, which only gossip.go and delegate.go use; placement is by
-// buraksezer/consistent, which only placement.go uses.
+// Gossip is by hashicorp/memberlist, which only gossip.go, delegate.go, acks.go and unfinished.go import. Placement is by
+// buraksezer/consistent, which only placement.go imports.
 package ring

@@ -16,10 +16,11 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// gossip is the membership library.
+// gossip is a running instance of the membership library.
 type gossip struct {
 	*memberlist.Memberlist
-	keys *memberlist.Keyring // nil without a secret
+	// keys is nil if the cluster has no secret.
+	keys *memberlist.Keyring
 }
 
 // gossipDelegate is all that the library calls.
@@ -35,12 +36,13 @@ const (
 	probeInterval  = 250 * time.Millisecond
 	gossipInterval = 50 * time.Millisecond
 
-	// Each member passes a change on this many times (from ten members on twice as often),
-	// to members chosen at random. With the library's 4, one change in a thousand missed a
-	// member of a cluster of five, which then learned of it seconds later.
+	// retransmits is how many times each member passes a change on (from ten members on twice as often), to members chosen at
+	// random. With the library's 4, one change in a thousand missed a member of a cluster of five, which then learned of it
+	// seconds later.
 	retransmits = 12
 
-	deadGossip      = 10 * time.Second // for which members still pass on that one has left
+	// deadGossip is for how long members still pass on that one has left.
+	deadGossip      = 10 * time.Second
 	announceTimeout = time.Second
 )
 

@@ -13,21 +13,28 @@ import (
 
 // Limits on gossip streams.
 const (
-	maxStreams    = 64              // opened by peers
-	maxStreamSize = 1 << 20         // bytes; a thousand members take half of it
-	maxStreamTime = 5 * time.Second // in all
+	// maxStreams is how many streams peers may have open at once.
+	maxStreams = 64
+	// maxStreamSize is how many bytes may be read from one stream. A thousand members take half of it.
+	maxStreamSize = 1 << 20
+	// maxStreamTime is how long a stream may stay open.
+	maxStreamTime = 5 * time.Second
 )
 
 // guard limits the number, size and duration of gossip streams. The library would buffer up
 // to 20 MiB for each of any number of streams.
 type guard struct {
 	Transport
-	log      *slog.Logger
+	log *slog.Logger
+	// accepted hands the streams that peers have opened to the library.
 	accepted chan net.Conn
-	open     fair.Conns // opened by peers
-	extra    sync.Map   // time.Duration by address, see extend
+	// open has the streams that peers have opened, and closes one if there are too many.
+	open fair.Conns
+	// extra maps an address to the time.Duration that [guard.extend] adds to the timeouts of joins there.
+	extra sync.Map
 
-	ctx     context.Context // ends with Shutdown
+	// ctx ends with Shutdown.
+	ctx     context.Context
 	cancel  context.CancelFunc
 	workers sync.WaitGroup
 }
@@ -109,11 +116,15 @@ func (g *guard) accept() {
 type stream struct {
 	net.Conn
 	guard *guard
-	timer *time.Timer // closes it
-	left  int         // bytes that may still be read
+	// timer closes the connection when its time is over.
+	timer *time.Timer
+	// left is the number of bytes that may still be read.
+	left int
 
-	extra  time.Duration // is added to its time
-	forget func() bool   // keeps Shutdown from closing it
+	// extra is added to maxStreamTime and to each deadline. It is 0 unless the stream is for a join with an extended timeout.
+	extra time.Duration
+	// forget cancels the callback by which the guard's Shutdown would close the connection.
+	forget func() bool
 }
 
 func (g *guard) newStream(c net.Conn, extra time.Duration) *stream {

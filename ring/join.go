@@ -14,14 +14,19 @@ import (
 )
 
 const (
-	joinPause   = 250 * time.Millisecond // between two attempts of Join
-	nameTimeout = 10 * time.Second       // for a name in use to become free
-	rejoinLeast = time.Second            // between two attempts to reach missing members
+	// joinPause is the time between two attempts of Join.
+	joinPause = 250 * time.Millisecond
+	// nameTimeout is how long Join waits for a name in use to become free.
+	nameTimeout = 10 * time.Second
+	// rejoinLeast and rejoinMost bound the random time between two attempts to reach missing members.
+	rejoinLeast = time.Second
 	rejoinMost  = 2 * time.Second
-	maxJoins    = 32               // at the same time
-	aliasFor    = 10 * time.Second // between two attempts to join an address of known members
+	// maxJoins is how many joins may be under way at the same time.
+	maxJoins = 32
+	// aliasFor is the time between two attempts to join an alias, which is a further address of known members.
+	aliasFor = 10 * time.Second
 
-	// A join may take joinTimeout to connect, and again for the answer. That grows at an address where it runs out. With
+	// A join may take joinTimeout to connect, and again for the answer. That time doubles at an address where it runs out. With
 	// more than maxJoinTimeout, TCP would send its SYN so seldom that a split would heal late.
 	joinTimeout    = 2 * time.Second
 	maxJoinTimeout = 8 * time.Second
@@ -87,8 +92,8 @@ func (r *Ring) rejoin() {
 	}
 }
 
-// doubtJoining doubts one of the members that seem to be joining. If many start together, the news that one is active can
-// miss a node, and the library would repair that only after 5 to 10 seconds.
+// doubtJoining has this node exchange its state with one of the members that seem to be joining. If many start together, the
+// news that one is active can miss a node, and the library would repair that only after 5 to 10 seconds.
 func (r *Ring) doubtJoining() {
 	joining := slices.DeleteFunc(r.roster.all(), func(m Member) bool { return m.State != Joining })
 	if len(joining) > 0 {
@@ -168,7 +173,7 @@ func (r *Ring) collectJoins() {
 	}
 }
 
-// noteJoin remembers an address that has answered although no member has it.
+// noteJoin remembers an address as an alias if a join there has succeeded, although no member has that address.
 func (r *Ring) noteJoin(address string) {
 	isThere := func(m Member) bool { return m.Gossip == address }
 	if r.joins[address].err == nil && !slices.ContainsFunc(r.roster.all(), isThere) {
@@ -177,7 +182,8 @@ func (r *Ring) noteJoin(address string) {
 }
 
 // missing returns the gossip addresses of seeds and failed members at which this node sees no
-// living member, and the seeds that it cannot try. A failure at a spare address is no fault, see [seed.addresses].
+// living member, and the seeds that it cannot try. If a seed has addresses in this node's IP version, those in the other
+// version are spare. Nodes need not listen there, so a failure at a spare address is no fault.
 func (r *Ring) missing() (needed, spare []string, failures []*JoinError) {
 	self := r.Self().Gossip
 	for _, s := range r.seeds {

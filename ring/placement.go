@@ -17,8 +17,10 @@ const Partitions = 1021
 const Format = 1
 
 const (
-	points = 100  // of each member on the hash ring
-	load   = 1.25 // no member has more than load times the mean, rounded up
+	// points is the number of points that each member has on the hash ring.
+	points = 100
+	// load bounds the partitions of a member: none has more than load times the mean, rounded up.
+	load = 1.25
 )
 
 // placed is a member as the ring library knows it: by its name alone.
@@ -67,7 +69,8 @@ func place(members []Member) (owners, successors [Partitions]int16) {
 var recentPlacements = placementCache{byNames: map[string]*placement{}}
 
 type placementCache struct {
-	mu      sync.Mutex
+	mu sync.Mutex
+	// byNames has the placements by the quoted list of the active members' names. mu protects the map; a placement never changes.
 	byNames map[string]*placement
 }
 

@@ -16,22 +16,33 @@ const rememberFor = time.Hour
 // has room for 32,767.
 const maxMembers = 1024
 
-// roster holds the other members that gossip has reported. Gossip calls it while it holds
-// its own lock, so its methods only copy.
+// roster is the list of the other members that gossip has reported, from which each [View] is made. Gossip calls its methods
+// while it holds its own lock, so they only copy.
 type roster struct {
-	mu      sync.Mutex
+	// mu protects all fields except alone and changed.
+	mu sync.Mutex
+	// members has the living and the failed members, by name. It lacks this node.
 	members map[string]Member
-	failed  map[string]time.Time // when members in state Failed died
-	left    map[run]time.Time    // when members left
-	missing []*JoinError         // why the last attempt to join missing seeds and members failed
-	orderly bool                 // the last living member has left in good order
-	alone   atomic.Bool          // see Ring.Alone
-	changed chan struct{}        // capacity 1
+	// failed has the time of death of each member in the state Failed, by name.
+	failed map[string]time.Time
+	// left has the time at which each run has left, so that late gossip cannot bring it back. forget adds a backdated entry, which
+	// lasts only for forgetTime.
+	left map[run]time.Time
+	// missing has the failures of the last attempt to join the seeds and members that this node does not see.
+	missing []*JoinError
+	// orderly says that the last living member has left in good order, or that the last member was forgotten. This node is then not
+	// alone, whichever seeds it misses. A living member clears it.
+	orderly bool
+	// alone is the answer of [Ring.Alone]. judge sets it under mu, and readers take no lock.
+	alone atomic.Bool
+	// changed holds a signal while a new View is due.
+	changed chan struct{}
 
-	unfinished map[string]bool // leaving members whose end is a failure
+	// unfinished has the names of the leaving members that could not hand everything over. Their end counts as a failure.
+	unfinished map[string]bool
 }
 
-// run is one run of a member.
+// run identifies one run of a member, from a start of its process to the end.
 type run struct {
 	name string
 	boot uint64
@@ -212,7 +223,7 @@ func (r *roster) joinErrors() []*JoinError {
 	return errs
 }
 
-// update is for changes of members. The caller must hold the lock.
+// update follows each change of members: it decides whether this node is alone, and makes a new View due. The caller must hold mu.
 func (r *roster) update() {
 	r.judge()
 	r.touch()

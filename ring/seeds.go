@@ -17,11 +17,15 @@ import (
 const dnsPrefix = "dns+"
 
 const (
-	lookupWait    = 2 * time.Second  // for look-ups, before the node tries the addresses that it has
-	lookupTimeout = 30 * time.Second // of a look-up, until one times out
-	keepAddresses = 24 * time.Hour   // while look-ups fail, as in RFC 8767
+	// lookupWait is how long a node waits for look-ups before it tries the addresses that it has.
+	lookupWait = 2 * time.Second
+	// lookupTimeout is the time that a look-up gets, until one has timed out.
+	lookupTimeout = 30 * time.Second
+	// keepAddresses is how long a seed keeps its addresses while look-ups fail, as in RFC 8767.
+	keepAddresses = 24 * time.Hour
 
-	// A resolver also says "not found" after one of its search domains has timed out, which takes at least this long.
+	// resolverTimeout is the least time after which a resolver gives up a search domain. It then also says "not found", so only
+	// a faster answer shows that a name is gone.
 	resolverTimeout = time.Second
 )
 
@@ -43,10 +47,14 @@ func CheckSeeds(seeds []string) error {
 type seed struct {
 	host, port string
 	lookup     attempt
-	found      []string      // by the run of lookup, which owns it until it ends
-	took       time.Duration // likewise
-	ips        []string      // of the last look-up that DNS has answered
-	at         time.Time     // of that answer
+	// found and took are the addresses that a run of lookup has found, and the time that it needed. That run owns both until it ends.
+	found []string
+	took  time.Duration
+	// ips has the addresses of the last successful look-up, or host itself if that is an IP. It is empty before the first
+	// success, once the name is gone, and after look-ups have failed for keepAddresses.
+	ips []string
+	// at is the time of the last successful look-up, or zero.
+	at time.Time
 }
 
 func newSeeds(list []string) []*seed {

@@ -12,10 +12,10 @@ import (
 type State uint8
 
 const (
-	Joining State = iota // owns no partitions yet
-	Active               // owns partitions
-	Leaving              // owns no partitions any more, but still answers
-	Failed               // was found dead, and has not come back
+	Joining State = iota // A joining member owns no partitions yet.
+	Active               // An active member owns partitions.
+	Leaving              // A leaving member owns no partitions any more, but still answers.
+	Failed               // A failed member was found dead, and has not come back.
 )
 
 // String returns the state for operators.
@@ -23,27 +23,37 @@ func (s State) String() string { return [...]string{"joining", "active", "leavin
 
 // Member describes one node.
 type Member struct {
-	Name    string
-	Boot    uint64 // random, another one after each start
-	State   State
-	Gossip  string // host:port of each listener, as others reach it
+	Name string
+	// Boot is a random number that tells the runs of a node apart. Each start chooses another one.
+	Boot  uint64
+	State State
+	// Gossip, RPC, HTTP and Admin are the host:port of each listener, as others reach it.
+	Gossip  string
 	RPC     string
 	HTTP    string
 	Admin   string
 	Version string
-	Policy  string // hash of its policy
-	Zone    string // its availability zone, if any. Gossip does not carry it, see [View.WithZones]
+	// Policy is the hash of the policy that the node uses.
+	Policy string
+	// Zone is the node's availability zone, or "". Gossip does not carry it, so [View.WithZones] adds it.
+	Zone string
 }
 
 // View is the membership at one moment, with the placement that follows from it. It is
 // immutable.
 type View struct {
-	digest     uint64
-	members    []Member // by name
-	primary    string   // see WithPrimary
-	owners     [Partitions]int16
-	successors [Partitions]int16 // the next owner if the owner fails
-	replicas   [Partitions]int16
+	// digest is a hash of everything that the placement depends on.
+	digest uint64
+	// members is sorted by name.
+	members []Member
+	// primary is the name of the member that owns every partition, or "" if the hash ring places the owners.
+	primary string
+	// owners has the owner of each partition. Like successors and replicas, it holds indexes into members, or noOwner.
+	owners [Partitions]int16
+	// successors has the member that owns each partition next if its owner fails.
+	successors [Partitions]int16
+	// replicas equals successors, except where [View.placeReplicas] has chosen a member outside the owner's zone.
+	replicas [Partitions]int16
 }
 
 // NewView returns the view of the members, in any order. If two have the same name, the higher boot

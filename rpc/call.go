@@ -10,8 +10,10 @@ type Call struct {
 	Client  *Client
 	Request *DecideRequest
 	Reply   *DecideReply
-	Err     error // set by DecideAll
+	// Err is set by DecideAll. It is nil if Reply has the answer.
+	Err error
 
+	// call is the exchange in progress. It is nil outside DecideAll.
 	call *call
 }
 

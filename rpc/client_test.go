@@ -33,7 +33,7 @@ func TestDecideSendsRequestAndReply(t *testing.T) {
 			}
 			o := reply.Add()
 			o.Degraded = true
-			o.Results = append(o.Results, leaky.Result{RetryAfter: time.Second, ResetAfter: time.Minute}, leaky.Result{Flags: leaky.Flags{Allowed: true}})
+			o.Results = append(o.Results, leaky.Result{RetryAfter: time.Second, ResetAfter: time.Minute}, leaky.Result{Allowed: true})
 			o = reply.Add()
 			o.NotHolder, o.Holder = true, "c"
 			return nil
@@ -47,7 +47,7 @@ func TestDecideSendsRequestAndReply(t *testing.T) {
 			t.Fatal(err)
 		}
 		want := fmt.Sprint([]rpc.GroupResult{
-			{Degraded: true, Results: []leaky.Result{{RetryAfter: time.Second, ResetAfter: time.Minute}, {Flags: leaky.Flags{Allowed: true}}}},
+			{Degraded: true, Results: []leaky.Result{{RetryAfter: time.Second, ResetAfter: time.Minute}, {Allowed: true}}},
 			{NotHolder: true, Holder: "c"},
 		})
 		if got := fmt.Sprint(reply.Groups); got != want {
@@ -155,7 +155,7 @@ func TestAcceptsRepliesInAnyOrder(t *testing.T) {
 		wantCode(t, (<-answers[1]).err, rpc.CodeTimeout)
 		for _, i := range []uint32{2, 1, 0} {
 			peer.send(rpc.EncodeReply(ids[i], 0, &rpc.DecideReply{Groups: []rpc.GroupResult{
-				{Results: []leaky.Result{{Flags: leaky.Flags{Allowed: true}, Remaining: int64(i)}}},
+				{Results: []leaky.Result{{Allowed: true, Remaining: int64(i)}}},
 			}})...)
 			if i == 1 {
 				continue
@@ -220,7 +220,7 @@ func TestDisconnectsAfterBadReply(t *testing.T) {
 }
 
 func TestRefusesReplyThatDoesNotFitRequest(t *testing.T) {
-	refused, allowed := leaky.Result{}, leaky.Result{Flags: leaky.Flags{Allowed: true}}
+	refused, allowed := leaky.Result{}, leaky.Result{Allowed: true}
 	two := func(t *testing.T, mode leaky.Action) *rpc.DecideRequest {
 		req := request(t, 1)
 		req.Groups[0] = append(req.Groups[0], req.Groups[0][0])

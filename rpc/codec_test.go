@@ -33,8 +33,8 @@ func TestFramesAreStable(t *testing.T) {
 	}}}
 	reply := &rpc.DecideReply{Groups: []rpc.GroupResult{
 		{Degraded: true, Results: []leaky.Result{
-			{Flags: leaky.Flags{Allowed: true}, Remaining: 59, ResetAfter: 166666666},
-			{Flags: leaky.Flags{Never: true}, Remaining: 300, RetryAfter: time.Millisecond, ResetAfter: time.Hour},
+			{Allowed: true, Remaining: 59, ResetAfter: 166666666},
+			{Never: true, Remaining: 300, RetryAfter: time.Millisecond, ResetAfter: time.Hour},
 		}},
 		{NotHolder: true, Holder: "b"},
 	}}
@@ -162,11 +162,9 @@ func TestDecodesEncodedReplies(t *testing.T) {
 				allowed := rapid.Bool().Draw(t, "allowed")
 				full := rapid.Bool().Draw(t, "full")
 				o.Results = append(o.Results, leaky.Result{
-					Flags: leaky.Flags{
-						Allowed: allowed,
-						Never:   !allowed && !full && rapid.Bool().Draw(t, "never"),
-						NoRoom:  full,
-					},
+					Allowed:    allowed,
+					Never:      !allowed && !full && rapid.Bool().Draw(t, "never"),
+					NoRoom:     full,
 					Remaining:  rapid.Int64Min(0).Draw(t, "remaining"),
 					RetryAfter: time.Duration(rapid.Int64Min(0).Draw(t, "retry after")),
 					ResetAfter: time.Duration(rapid.Int64Min(0).Draw(t, "reset after")),
@@ -194,7 +192,7 @@ func TestLargestRequestAndReplyFitFrame(t *testing.T) {
 			req.Groups[i] = append(req.Groups[i],
 				leaky.Check{Partition: math.MaxUint32, Fingerprint: math.MaxUint64, Rule: rule, Cost: math.MaxInt64, PeekOnly: true, Former: leaky.Former{Fingerprint: math.MaxUint64, Window: leaky.MaxWindow}})
 			reply.Groups[i].Results = append(reply.Groups[i].Results,
-				leaky.Result{Flags: leaky.Flags{Never: true}, Remaining: math.MaxInt64, RetryAfter: math.MaxInt64, ResetAfter: math.MaxInt64})
+				leaky.Result{Never: true, Remaining: math.MaxInt64, RetryAfter: math.MaxInt64, ResetAfter: math.MaxInt64})
 		}
 		reply.Groups[i].Holder = strings.Repeat("x", rpc.MaxName)
 	}
@@ -287,7 +285,7 @@ func TestRefusesBadValues(t *testing.T) {
 		{"reply", "good", "95 04 07 01 00 91 93 00 a0 91 94 01 00 00 00", ""},
 		{"reply", "unknown flag", "95 04 07 01 00 91 93 04 a0 91 94 01 00 00 00", "flags"},
 		{"reply", "not owner is a boolean", "95 04 07 01 00 91 93 c3 a0 91 94 01 00 00 00", "flags"},
-		{"reply", "unknown flag of a result", "95 04 07 01 00 91 93 00 a0 91 94 20 00 00 00", "flags"},
+		{"reply", "unknown flag of a result", "95 04 07 01 00 91 93 00 a0 91 94 cc80 00 00 00", "flags"},
 		{"reply", "negative remaining", "95 04 07 01 00 91 93 00 a0 91 94 01 ff 00 00", "remaining"},
 		{"reply", "holder of 257 bytes", "95 04 07 01 00 91 93 01 da0101" + strings.Repeat("61", 257) + "90", "holder"},
 		{"reply", "holder longer than the frame", "95 04 07 01 00 91 93 01 d920 90", "holder"},

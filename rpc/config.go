@@ -12,8 +12,10 @@ import (
 
 // Node identifies one run of a node. The zero Node means no node.
 type Node struct {
-	Name string // at most MaxName bytes
-	Boot uint64 // differs between two starts of one node
+	// Name has at most MaxName bytes.
+	Name string
+	// Boot differs between two starts of one node.
+	Boot uint64
 }
 
 // IsZero reports whether n means no node.
@@ -46,7 +48,7 @@ type Config struct {
 	// connection if that has owed a reply for longer. By default, a call ends with its timeout.
 	Patience func(peer Node, waited time.Duration) time.Duration
 
-	// Keys are the keys of the cluster's secret. nil: the cluster has no secret.
+	// Keys are the keys of the cluster's secret. Keys is nil if the cluster has no secret.
 	Keys *Keyring
 
 	// Dial opens a connection and must return once ctx ends. The default is TCP.
@@ -69,25 +71,35 @@ type Config struct {
 	Stats *Stats
 }
 
-// DefaultTimeout limits a call whose context has no deadline.
+// DefaultTimeout is the default of [Config].QueryTimeout, and the time that [Client.Send] waits for a connection.
 const DefaultTimeout = time.Second
 
 const (
-	handshakeTimeout = 3 * time.Second // to dial and to introduce each other
-	frameTimeout     = 5 * time.Second // from the first byte of a frame to its last
-	writeTimeout     = 5 * time.Second // of one write
-	closeTimeout     = time.Second     // to send the replies that are queued when a server closes
-	stallTimeout     = 2 * time.Second // silence after which a call that gives up ends the connection
+	// handshakeTimeout is the time that two nodes have to dial and to introduce each other.
+	handshakeTimeout = 3 * time.Second
+	// frameTimeout is the longest time from the first byte of a frame to its last.
+	frameTimeout = 5 * time.Second
+	// writeTimeout limits one write.
+	writeTimeout = 5 * time.Second
+	// closeTimeout is the time that a closing server has to send its queued replies.
+	closeTimeout = time.Second
+	// stallTimeout is the silence of a peer after which a call that gives up also ends the connection.
+	stallTimeout = 2 * time.Second
 
-	maxHandshakeTimeout = 4 * handshakeTimeout // of a client whose attempts have timed out
+	// maxHandshakeTimeout bounds the time of a handshake, which a client doubles after each one that has timed out.
+	maxHandshakeTimeout = 4 * handshakeTimeout
 
 	minBackOff = 50 * time.Millisecond
 	maxBackOff = time.Second
 
-	maxQueue       = 4 * MaxFrame // bytes queued for writing before a client refuses calls or a server stops reading
-	maxConnections = 1024         // of one server
-	maxStrangers   = 256          // of these, before the handshake is complete
-	maxLater       = 4096         // requests of one server that wait for something
+	// maxQueue is how many bytes may be queued for writing before a client refuses calls, or a server stops reading.
+	maxQueue = 4 * MaxFrame
+	// maxConnections is how many connections one server may have open at once.
+	maxConnections = 1024
+	// maxStrangers is how many of a server's connections may be without a complete handshake.
+	maxStrangers = 256
+	// maxLater is how many requests and queries of one server may wait in goroutines of their own.
+	maxLater = 4096
 )
 
 // complete returns the config with its defaults filled in. It panics if Self

@@ -7,9 +7,9 @@
 //
 // A frame is its length (four bytes, big-endian, 1 to [MaxFrame]) and a msgpack array:
 //
-//	hello           [1 or 9, protocol, number of the client]
+//	hello           [1, protocol, number of the client]
 //	                [1, number of the server, proof of the server]
-//	                [1, proof of the client, name, boot]
+//	                [1, proof of the client, name, boot, features]
 //	                [1, name, boot, clock, features, zone, primary]
 //	refusal         [2, code, text]
 //	request         [3, id, hop, action, failed name, failed boot, [[check, ...], ...]]
@@ -19,16 +19,22 @@
 //	query           [5, id, subject, text]
 //	messages        [6, clock, [message, ...]]
 //
-//	check           [partition, fingerprint, kind, limit, window, cost, 1 peek only + 2 shadow + 4 unbilled]
+//	check           [partition, fingerprint, kind, limit, window, cost, 1 peek only + 2 shadow + 4 unusual]
 //	                or with [..., former fingerprint, former window]
 //	                or with [..., time left of a period, or ticket of a slot]
+//	                or with [..., ticket of a slot, [waited, length of the queue, 1 keeps place]]
 //	                or with [..., time left of a period in a zone, fingerprint of its count, end]
+//	                or with [..., wait, until, former fingerprint, former window]
+//	                or, with a penalty, [check, fingerprint of the penalty, 1 attempt, time left of a period, [duration, ...]]
+//	                or that with [..., hash of the bucket's name]
 //	group           [1 not holder + 2 degraded, holder, [result, ...]]
-//	result          [1 allowed + 2 never + 4 no room + 8 shadow + 16 negative, remaining, retry after, reset after]
+//	result          [1 allowed + 2 never + 4 no room + 8 shadow + 16 negative + 32 stored + 64 queued, remaining, retry after, reset after]
 //	message         [kind, flags, partition, epoch, number, name, boot, [fingerprint, word, ...]]
 //	                or with [..., stamp]
 //	stamp           [lineage, revised, number]
 //	                or with [..., clock, size, offset, chunk]
+//
+// The checks of kinds that keep a count are bills, and all others are not. The flag "unusual" reverses that.
 //
 // Times are nanoseconds. Every length is compared with the bytes that are left before
 // memory is allocated, so a frame costs memory only in proportion to its size.

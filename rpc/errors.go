@@ -10,21 +10,21 @@ import (
 type Code uint8
 
 const (
-	// CodeInvalid: a request or a frame makes no sense.
+	// CodeInvalid says that a request or a frame makes no sense.
 	CodeInvalid Code = iota + 1
-	// CodeRefused: the nodes have different protocols or secrets.
+	// CodeRefused says that the nodes have different protocols or secrets.
 	CodeRefused
-	// CodeWrongPeer: another node, or another run of it, has the address.
+	// CodeWrongPeer says that another node, or another run of it, has the address.
 	CodeWrongPeer
-	// CodeUnavailable: there is no connection, or it was lost before the reply.
+	// CodeUnavailable says that there is no connection, or that it was lost before the reply.
 	CodeUnavailable
-	// CodeOverloaded: too many calls or bytes are waiting already.
+	// CodeOverloaded says that too many calls or bytes are waiting already.
 	CodeOverloaded
-	// CodeTimeout: the deadline has passed. The error wraps context.DeadlineExceeded.
+	// CodeTimeout says that the deadline has passed. The error wraps context.DeadlineExceeded.
 	CodeTimeout
-	// CodeCanceled: the caller gave up. The error wraps context.Canceled.
+	// CodeCanceled says that the caller gave up. The error wraps context.Canceled.
 	CodeCanceled
-	// CodeInternal: the peer's handler failed.
+	// CodeInternal says that the peer's handler failed.
 	CodeInternal
 
 	lastCode = CodeInternal
@@ -51,9 +51,9 @@ func (c Code) Error() string { return "rpc: " + c.String() }
 type Error struct {
 	Code Code
 	Text string
-	Peer string // name of the other node; empty in a handler
-	Sent bool   // the peer may have received the request, and decided it
-	Err  error  // the cause, if there is one
+	Peer string // Peer is the name of the other node. A handler leaves it empty.
+	Sent bool   // Sent says that the peer may have received the request, and decided it.
+	Err  error  // Err is the cause, or nil.
 }
 
 func (e *Error) Error() string {
@@ -89,7 +89,7 @@ func CodeOf(err error) Code {
 	return CodeInternal
 }
 
-// ended returns the error of a call whose context has ended, or else its time.
+// ended returns the error of a call whose context has ended, or whose timeout is over.
 func ended(ctx context.Context, peer string, sent bool) *Error {
 	e := &Error{Code: CodeTimeout, Peer: peer, Sent: sent, Err: context.DeadlineExceeded}
 	if errors.Is(ctx.Err(), context.Canceled) {

@@ -14,9 +14,11 @@ import (
 const MaxFrame = 1 << 20
 
 const (
-	lengthSize  = 4
-	firstBuffer = 16 << 10 // bytes; holds several hundred usual frames
-	keepBuffer  = 64 << 10 // bytes a buffer may keep after a burst
+	lengthSize = 4
+	// firstBuffer is the first size of a read buffer, in bytes. It holds several hundred usual frames.
+	firstBuffer = 16 << 10
+	// keepBuffer is how many bytes a buffer may keep after a burst.
+	keepBuffer = 64 << 10
 )
 
 // errStopped is the error of a stopped frameReader.
@@ -28,11 +30,14 @@ var errLength = errors.New("bad frame length")
 // frameReader reads frames from a connection. Only one goroutine may use it; others may call
 // stop.
 type frameReader struct {
-	nc         net.Conn
-	buf        []byte
-	start, end int       // unread bytes of buf
-	armed      time.Time // read deadline in force, zero if none
-	stopped    atomic.Bool
+	nc  net.Conn
+	buf []byte
+	// start and end delimit the bytes of buf that have arrived, but that next has not yet returned.
+	start, end int
+	// armed is the read deadline that fill has set on nc, or zero if there is none.
+	armed time.Time
+	// stopped is true once stop has been called.
+	stopped atomic.Bool
 }
 
 func newFrameReader(nc net.Conn) *frameReader {

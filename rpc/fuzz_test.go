@@ -82,9 +82,9 @@ func FuzzDecodeRequest(f *testing.F) {
 
 func FuzzDecodeReply(f *testing.F) {
 	addSeeds(f, rpc.EncodeReply(7, 1, &rpc.DecideReply{Groups: []rpc.GroupResult{
-		{Results: []leaky.Result{{Flags: leaky.Flags{Allowed: true}, Remaining: 1000, ResetAfter: 1 << 40}}},
+		{Results: []leaky.Result{{Allowed: true, Remaining: 1000, ResetAfter: 1 << 40}}},
 		{NotHolder: true, Holder: "another"},
-		{Degraded: true, Results: []leaky.Result{{Flags: leaky.Flags{Never: true}}}},
+		{Degraded: true, Results: []leaky.Result{{Never: true}}},
 	}})[4:])
 	f.Fuzz(func(t *testing.T, frame []byte) {
 		if len(frame) > rpc.MaxFrame {

@@ -45,7 +45,7 @@ const nonceSize = 32
 // depends on both, it is worthless on any other connection.
 type nonces struct{ client, server [nonceSize]byte }
 
-// Which end a proof is for: the client's cannot be used as the server's.
+// These labels say which end a proof is for, so that the client's proof cannot be used as the server's.
 const (
 	ofClient = "weir rpc client"
 	ofServer = "weir rpc server"

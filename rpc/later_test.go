@@ -34,7 +34,7 @@ func (p *parking) Decide(ctx context.Context, peer rpc.Node, req *rpc.DecideRequ
 	echoOne := func(reply *rpc.DecideReply, seq []leaky.Check) {
 		o := reply.Add()
 		for _, c := range seq {
-			o.Results = append(o.Results, leaky.Result{Flags: leaky.Flags{Allowed: true}, Remaining: int64(c.Partition)})
+			o.Results = append(o.Results, leaky.Result{Allowed: true, Remaining: int64(c.Partition)})
 		}
 	}
 	echoOne(reply, req.Groups[0])

@@ -162,7 +162,7 @@ func (w *world) call(hop, n byte) {
 		for i, seq := range req.Groups {
 			results := reply.Groups[i].Results
 			for j, c := range seq {
-				if results[j] != (leaky.Result{Flags: leaky.Flags{Allowed: true}, Remaining: int64(c.Partition)}) {
+				if results[j] != (leaky.Result{Allowed: true, Remaining: int64(c.Partition)}) {
 					w.t.Errorf("partition %d: got %+v", c.Partition, results[j])
 				}
 			}

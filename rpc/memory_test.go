@@ -16,12 +16,12 @@ func TestReusedReplyHoldsNoOldResults(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		answers := map[uint32][]rpc.GroupResult{
 			1: {
-				{Degraded: true, Results: []leaky.Result{{Flags: leaky.Flags{Never: true}, Remaining: 7, RetryAfter: 8, ResetAfter: 9}}},
+				{Degraded: true, Results: []leaky.Result{{Never: true, Remaining: 7, RetryAfter: 8, ResetAfter: 9}}},
 				{NotHolder: true, Holder: "another"},
 			},
 			2: {{Results: []leaky.Result{{}}}},
 			3: nil, // fails
-			4: {{Results: []leaky.Result{{Flags: leaky.Flags{Allowed: true}, ResetAfter: time.Second}}}},
+			4: {{Results: []leaky.Result{{Allowed: true, ResetAfter: time.Second}}}},
 		}
 		n := fabric.New()
 		MustServe(t, n.Listen("b"), rpc.Config{}, handlerFunc(func(_ context.Context, _ rpc.Node, req *rpc.DecideRequest, reply *rpc.DecideReply) error {
@@ -94,7 +94,7 @@ func TestDecideIntoHasItsOwnTimeout(t *testing.T) {
 		}
 		answer := func(id uint64, remaining int64) {
 			peer.send(rpc.EncodeReply(id, 0, &rpc.DecideReply{Groups: []rpc.GroupResult{
-				{Results: []leaky.Result{{Flags: leaky.Flags{Allowed: true}, Remaining: remaining}}},
+				{Results: []leaky.Result{{Allowed: true, Remaining: remaining}}},
 			}})...)
 		}
 		answer(late, 1)

@@ -18,14 +18,20 @@ const halfWindow = int64(30 * time.Second)
 // only the later one counts. This happens when a virtual machine is paused, because its
 // clock stands still.
 type offsets struct {
-	mu        sync.Mutex
+	// mu protects the fields below.
+	mu sync.Mutex
+	// now and past are the samples with the shortest round trip in the current window and in the one before.
 	now, past sample
-	begun     int64 // start of the current window, own clock
+	// begun is when the current window began, on this node's clock.
+	begun int64
 }
 
+// sample is what one exchange shows about the peer's clock.
 type sample struct {
-	offset, rtt int64 // ns
-	ok          bool
+	// offset is by how much the peer's clock is ahead if both ways took equally long, and rtt is the round trip. Both are in nanoseconds.
+	offset, rtt int64
+	// ok is false in the zero sample, which stands for no exchange.
+	ok bool
 }
 
 // limits returns the least and the greatest offset that the exchange allows: the peer read

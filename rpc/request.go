@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -13,16 +14,21 @@ import (
 // Limits of requests. The longest reply takes less than 800 kB, so every request within
 // these limits and its reply fit a frame.
 const (
-	MaxChecks = 8192 // in all groups together
+	// MaxChecks is the most checks in all groups of a request together.
+	MaxChecks = 8192
 	MaxGroups = 2048
-	MaxName   = 256             // bytes of a node's name, and of a query's subject
-	MaxQuery  = MaxFrame - 1024 // bytes of a query's text, and of its answer
+	// MaxName is the most bytes of a node's name, and of a query's subject.
+	MaxName = 256
+	// MaxQuery is the most bytes of a query's text, and of its answer.
+	MaxQuery = MaxFrame - 1024
 )
 
 const (
-	maxText = 1024 // bytes of an error's text
+	// maxText is the most bytes of an error's text.
+	maxText = 1024
 
-	minCheck  = 12 // bytes: an array, its numbers, and a window of at least 1 ms
+	// minCheck is the fewest bytes of a check: an array, its numbers, and a window of at least 1 ms.
+	minCheck  = 12
 	minResult = 5
 )
 
@@ -38,7 +44,8 @@ type DecideRequest struct {
 	// groups of other holders on itself, and adds 1.
 	Hop    uint8
 	Action leaky.Action
-	Failed Node // the node that failed before the sender asked this one, if any
+	// Failed is the node whose failure has made the sender ask this one, or the zero Node.
+	Failed Node
 
 	// Groups are independent of each other. None is empty.
 	Groups [][]leaky.Check
@@ -60,9 +67,12 @@ type DecideReply struct {
 
 // GroupResult is the result of one group.
 type GroupResult struct {
-	NotHolder bool   // nothing was decided: ask Holder
-	Degraded  bool   // a failure may affect the results; with NotHolder: a silent node may have taken the units
-	Holder    string // name of the node to ask instead; may be empty
+	// NotHolder says that the node has decided nothing, so the caller must ask another one.
+	NotHolder bool
+	// Degraded says that a failure may have affected the results. With NotHolder, it says that a silent node may have taken the units.
+	Degraded bool
+	// Holder is the name of the node to ask instead. It is empty without NotHolder, or if the node knows of none.
+	Holder string
 	// Results holds a result for each check, in order. Takes may end with the first
 	// refused check.
 	Results []leaky.Result
@@ -90,6 +100,17 @@ func (r *DecideReply) reset() {
 		}
 	}
 	r.Groups = grow(r.Groups, 0)
+}
+
+// omitStored clears the remedy Stored in all results, for a client of release 0.22.
+func (r *DecideReply) omitStored() {
+	for _, g := range r.Groups {
+		for i := range g.Results {
+			if r := &g.Results[i]; r.Remedy == leaky.Stored {
+				r.Remedy = 0
+			}
+		}
+	}
 }
 
 // answers returns why the reply cannot be that of the request, or nil.
@@ -134,8 +155,9 @@ func (e *encoder) request(id uint64, req *DecideRequest) {
 // job is a request that a server answers, with memory that the next one uses again.
 type job struct {
 	request DecideRequest
-	checks  []leaky.Check // those of all groups
-	reply   DecideReply
+	// checks has the checks of all groups. The groups of request are slices of it.
+	checks []leaky.Check
+	reply  DecideReply
 }
 
 // request reads what follows the id.
@@ -181,7 +203,7 @@ func (e *encoder) reply(id uint64, clock int64, reply *DecideReply) {
 		for j := range g.Results {
 			r := &g.Results[j]
 			e.array(4)
-			e.flags(r.Allowed, r.Never, r.NoRoom, r.ShadowRefused, r.Remaining < 0)
+			e.flags(r.Allowed, r.Never, r.NoRoom, r.ShadowRefused, r.Remaining < 0, r.Remedy == leaky.Stored, r.Remedy == leaky.Queued)
 			e.uint(uint64(max(r.Remaining, -r.Remaining)))
 			e.uint(uint64(r.RetryAfter))
 			e.uint(uint64(r.ResetAfter))
@@ -212,8 +234,9 @@ func (d *decoder) reply(reply *DecideReply) error {
 
 func (d *decoder) result() (r leaky.Result) {
 	d.array("result", 4, 4, 1)
-	var negative bool
-	d.flags("flags", &r.Allowed, &r.Never, &r.NoRoom, &r.ShadowRefused, &negative)
+	var negative, stored, queued bool
+	d.flags("flags", &r.Allowed, &r.Never, &r.NoRoom, &r.ShadowRefused, &negative, &stored, &queued)
+	r.Remedy = cmp.Or(leaky.Stored.If(stored), leaky.Queued.If(queued))
 	r.Remaining = int64(d.uint("remaining", maxInt64))
 	if negative {
 		r.Remaining = -r.Remaining

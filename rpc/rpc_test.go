@@ -53,7 +53,7 @@ var echo = handlerFunc(func(_ context.Context, _ rpc.Node, req *rpc.DecideReques
 	for _, seq := range req.Groups {
 		o := reply.Add()
 		for _, c := range seq {
-			o.Results = append(o.Results, leaky.Result{Flags: leaky.Flags{Allowed: true}, Remaining: int64(c.Partition)})
+			o.Results = append(o.Results, leaky.Result{Allowed: true, Remaining: int64(c.Partition)})
 		}
 	}
 	return nil

@@ -10,19 +10,30 @@ import (
 // MaxChunk is the longest [Stamp].Chunk, in bytes.
 const MaxChunk = 64 << 10
 
-const mostStamp = 50 // bytes, without the chunk
+// mostStamp is the most bytes of a stamp without its chunk. The length of a chunk of exactly MaxChunk takes two more.
+const mostStamp = 50
 
-// Stamp says which state of a partition a message is about, and may carry a piece of its encoded lineage.
+// Stamp says which state of a partition a message is about, and may carry a piece of its encoded lineage. The replies to a
+// survey of package holder use Lineage, Number and Clock for other values.
 type Stamp struct {
-	Lineage uint64 // its ID; 0 if there is no stamp
-	Revised uint64 // number of the last change of the lineage itself
-	Number  uint64 // of the last change
+	// Lineage is the ID of the partition's lineage. It is 0 if the message has no stamp.
+	Lineage uint64
+	// Revised is the number of the last change to the lineage itself.
+	Revised uint64
+	// Number is the number of the partition's last change. In an update it is 0 unless that batch completes the receiver's copy.
+	Number uint64
 
-	Clock  leaky.Word    // the instant of the encoding; converted like a word
-	Late   time.Duration // by which the receiver has made Clock later still, because the frame seemed late; it is not sent
-	Size   uint32        // of the whole encoding
-	Offset uint32        // of the chunk in it
-	Chunk  []byte        // a receiver must copy it
+	// Clock is the instant at which the lineage was encoded. It is converted to the receiver's clock like a word.
+	Clock leaky.Word
+	// Late is by how much the receiver has made Clock later still, because the frame seemed late. It is not sent.
+	Late time.Duration
+	// Size is the length of the whole encoded lineage, in bytes. The empty first batch of a copy has 1, to say that a lineage
+	// follows.
+	Size uint32
+	// Offset is where Chunk begins in the encoded lineage.
+	Offset uint32
+	// Chunk is a piece of the encoded lineage. In a received message it refers to the frame's memory, so a receiver must copy it.
+	Chunk []byte
 }
 
 func (s *Stamp) size() int {

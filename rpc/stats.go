@@ -4,14 +4,15 @@ import "sync/atomic"
 
 // Stats counts what the clients and servers of one node did.
 type Stats struct {
-	Answered  atomic.Uint64 // calls with a reply
-	Connected atomic.Uint64 // connections of clients
-	Broken    atomic.Uint64 // connections of clients that ended other than by Close
+	Answered  atomic.Uint64 // Answered counts the calls that have succeeded.
+	Connected atomic.Uint64 // Connected counts the connections that clients have opened.
+	Broken    atomic.Uint64 // Broken counts the connections of clients that have ended other than by Close or Abort.
 
-	MessagesSent     atomic.Uint64 // messages queued for writing
-	MessagesDropped  atomic.Uint64 // messages for which there was no room, no connection, or no peer
-	MessagesReceived atomic.Uint64 // messages passed to the handler
+	MessagesSent     atomic.Uint64 // MessagesSent counts the messages that were queued for writing.
+	MessagesDropped  atomic.Uint64 // MessagesDropped counts the messages for which there was no room, no connection, or no peer.
+	MessagesReceived atomic.Uint64 // MessagesReceived counts the messages that were passed to the handler.
 
+	// errors counts the failed calls, by their Code.
 	errors [lastCode + 1]atomic.Uint64
 }
 

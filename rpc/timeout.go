@@ -8,7 +8,8 @@ import (
 
 const (
 	timeoutParts = 4
-	maxPauses    = 16 // that one call does not count
+	// maxPauses is how many pauses one timeout leaves uncounted. Further ones count, so that every call ends.
+	maxPauses = 16
 )
 
 // timeout limits a call by the time in which this process runs. After a pause, as under CPU
@@ -17,14 +18,20 @@ const (
 //
 // So the time passes in parts, and a part that took much too long does not count.
 type timeout struct {
-	timer      *time.Timer
-	clock      func() int64
+	timer *time.Timer
+	clock func() int64
+	// part is the time for which the timer runs at once. left is the time that remains, including the present part.
 	part, left time.Duration
-	total      time.Duration // with all extensions
-	awake      int64         // the latest reading of the clock, or 0
-	pauses     int
-	resumed    bool // the present part follows a pause
-	over       bool // wait has given up
+	// total is the length of the timeout with all its extensions.
+	total time.Duration
+	// awake is the latest reading of clock, or 0 if there is none. A long gap until the next reading shows a pause.
+	awake int64
+	// pauses is the number of parts in which this process has stood still.
+	pauses int
+	// resumed says that the present part follows a pause.
+	resumed bool
+	// over says that wait has given up. extend clears it.
+	over bool
 }
 
 func newTimeout(clock func() int64) timeout {

@@ -20,14 +20,22 @@ var (
 type writer struct {
 	nc net.Conn
 
-	mu        sync.Mutex
-	work      sync.Cond // the queue is no longer empty, or finishing is set
-	room      sync.Cond // the queue is empty again, or ended is set
-	queue     *encoder
-	by        time.Time // deadline of all writes, if set
-	writing   bool      // run is awake, and its frames must leave first
-	finishing bool      // run returns once the queue is empty
-	ended     bool      // run has returned
+	// mu protects the fields below. run does not hold it while it writes.
+	mu sync.Mutex
+	// work wakes run when the queue is no longer empty, or finishing is set.
+	work sync.Cond
+	// room wakes the callers of put when bytes have left the queue, or ended is set.
+	room sync.Cond
+	// queue has the encoded frames that are not yet being written.
+	queue *encoder
+	// by is the deadline of all writes. It is zero until hurry sets it.
+	by time.Time
+	// writing says that run is awake. Its frames must leave first, so flush must not write.
+	writing bool
+	// finishing makes run return once the queue is empty.
+	finishing bool
+	// ended says that run has returned, so that put fails.
+	ended bool
 }
 
 func newWriter(nc net.Conn) *writer {

@@ -12,14 +12,19 @@ type estimate struct {
 	check *leaky.Check
 	now   int64
 
-	class       Class
-	after       int64 // units that return until then do not count
-	units       int64
-	shared      int64 // part of units, see sharedClass
-	sharedUntil int64 // when those return
+	// class selects the sheets of the sketch in which the check's rule counts.
+	class Class
+	// after is the instant up to which returning units are ignored. It is now, or later for a period.
+	after int64
+	// units is how many units the key seems to have spent, including shared.
+	units int64
+	// shared is the part of units that comes from the sheets of another class, which [sharedClass] chooses.
+	shared int64
+	// sharedUntil is when the last of the shared units return, or 0 if there are none.
+	sharedUntil int64
 }
 
-// read sets the other fields from the first three.
+// read asks the sketch, and sets all other fields from table, check and now.
 func (e *estimate) read() {
 	c, sketch := e.check, &e.table.room.sketch
 	e.class = classOf(c)
@@ -47,7 +52,7 @@ func (e *estimate) waitFor(most int64) time.Duration {
 	return time.Duration(max(until-e.now, 1))
 }
 
-// result returns that of a peek which needs so many units.
+// result returns the result of a peek that needs so many units.
 func (e *estimate) result(need int64) leaky.Result {
 	rule := &e.check.Rule
 	res := leaky.Result{Remaining: max(rule.Limit()-e.units, 0), ResetAfter: e.waitFor(0)}
@@ -156,6 +161,7 @@ func (e *estimate) spend(action leaky.Action, changed report) leaky.Result {
 	}
 	res := e.result(0)
 	res.Allowed = isCounted
+	res.Remedy = leaky.Stored.If(isCounted)
 	if isCounted && c.Queues() {
 		res.RetryAfter = c.Until
 	}
@@ -179,5 +185,6 @@ func (e *estimate) beginCount(action leaky.Action, changed report) (_ leaky.Resu
 		return res, false
 	}
 	res.NoRoom = e.units > 0
+	res.Remedy = leaky.Stored.If(res.NoRoom && res.Allowed && action.Takes())
 	return res, true
 }

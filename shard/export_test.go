@@ -35,3 +35,17 @@ func (t *Table) Probes(fingerprint uint64) int {
 		}
 	}
 }
+
+// Places returns the number of places in the queues of all tables of the room.
+func (t *Table) Places() int64 { return t.room.waiters.Load() }
+
+// Waiters returns the number of places in the queue of one count.
+func (t *Table) Waiters(fingerprint uint64) int { return len(t.queues.byCount[fingerprint].waiters) }
+
+// CachedSeats returns how many seats of a count's row the table has cached.
+func (t *Table) CachedSeats(fingerprint uint64) int {
+	if cache := t.seats.Load(); cache != nil {
+		return len(cache.byCount[fingerprint])
+	}
+	return 0
+}

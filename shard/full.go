@@ -6,12 +6,16 @@ import "weir/leaky"
 type OnFull uint8
 
 const (
-	Estimate OnFull = iota // it counts in memory that it shares with others, see outside.go. A bill is admitted instead
+	// Estimate counts the key in the sketch, whose memory it shares with other keys, see outside.go. A check with
+	// [leaky.Check].Bill is admitted instead.
+	Estimate OnFull = iota
+	// Refuse refuses the key's requests.
 	Refuse
-	Admit // it is decided as if its count were empty, and a charge is lost
+	// Admit decides as if the key's count were empty. A charge is lost.
+	Admit
 )
 
-// String returns the word in the policy file.
+// String returns the value as the policy file spells it.
 func (f OnFull) String() string { return []string{"estimate", "refuse", "admit"}[f] }
 
 // SetOnFull sets what happens when there is no room for a new count.

@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// frozen and moved are special values of a fingerprint and a word, see the package
-	// comment. No word is negative.
+	// frozen is the fingerprint of an empty slot that a rebuild has closed, and moved is the word of a slot that it has copied
+	// or dropped. Both send a probe on to the next generation. No real word is negative.
 	frozen = ^uint64(0)
 	moved  = leaky.Word(-1)
 
@@ -22,10 +22,12 @@ const (
 	spread = 0x9E3779B97F4A7C15
 )
 
-// slot holds one count.
+// slot holds one word under its fingerprint. The package comment lists its states.
 type slot struct {
+	// fingerprint is 0 while the slot is empty. It changes only once.
 	fingerprint atomic.Uint64
-	state       atomic.Int64
+	// state is the [leaky.Word], or moved.
+	state atomic.Int64
 }
 
 func (s *slot) word() leaky.Word { return leaky.Word(s.state.Load()) }
@@ -36,10 +38,13 @@ func (s *slot) swap(from, to leaky.Word) bool {
 
 // generation is an array of slots with a fixed size.
 type generation struct {
-	slots     []slot
+	slots []slot
+	// maxClaims is three quarters of the slots. The others stay unclaimed, so that every probe ends.
 	maxClaims int64
-	claims    atomic.Int64 // slots that are claimed, or about to be
-	next      atomic.Pointer[generation]
+	// claims is the number of slots that are claimed, or about to be.
+	claims atomic.Int64
+	// next is the generation to which a rebuild moves the words. It is nil until then, and is set under Table.mu.
+	next atomic.Pointer[generation]
 }
 
 // newGeneration returns a generation that is half full with that many words. It has room

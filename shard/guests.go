@@ -8,23 +8,29 @@ import (
 	"weir/leaky"
 )
 
-// guest is a request that holds a slot for which the table had no room. A sketch could not release it. But it needs none:
-// a guest leaves nothing behind, so only running requests take memory, however many keys they have.
+// guest is a running request that holds a slot of a concurrency limit for which the table had no room.
+//
+// Other kinds count in the sketch then, but a sketch could not release a slot. A plain list is enough: a guest leaves
+// nothing behind, so only running requests take memory, however many keys they have.
 type guest struct {
+	// ticket is the request's [leaky.Check].Ticket. A guest with the ticket 0 cannot be released or renewed.
 	ticket uint64
-	until  int64
+	// until is when the slot expires, on the clock of this table.
+	until int64
 }
 
-// guests has those of a table. Its mutex estimating protects them.
+// guests holds the guests of one table.
 type guests struct {
+	// exist is true while there is a guest. Decisions read it without a lock.
 	exist atomic.Bool
-	of    map[uint64][]guest // by the fingerprint of the count
+	// of has the guests by the fingerprint of their count, and is nil if there are none. Table.estimating protects it.
+	of map[uint64][]guest
 }
 
 // mostGuests returns how many guests all tables may have together.
 func (r *Room) mostGuests() int64 { return max(4096, r.capacity/32) }
 
-// applyWithGuests applies an action to a count of [leaky.Slots].
+// applyWithGuests applies an action to a count of [leaky.Slots] that has guests, or may need one.
 func (t *Table) applyWithGuests(action leaky.Action, c *leaky.Check, now int64, changed report) leaky.Result {
 	t.estimating.Lock()
 	defer t.estimating.Unlock()
@@ -33,7 +39,7 @@ func (t *Table) applyWithGuests(action leaky.Action, c *leaky.Check, now int64, 
 		leaves := action == leaky.Reset || action.GivesBack() && isOwn(g)
 		return g.until > now && !leaves
 	})
-	r := row{t, c, now}
+	r := row{table: t, check: c, now: now}
 	seats := r.survey()
 	res := r.result(seats)
 	asks := c.Cost > 0 && seats.own < 0 && !action.Adjusts()
@@ -45,8 +51,9 @@ func (t *Table) applyWithGuests(action leaky.Action, c *leaky.Check, now int64, 
 			present[own].until = r.expiry()
 		}
 		res.NoRoom = true
-	case asks && len(present) > 0 && res.Remaining <= int64(len(present)):
-		res.Allowed = false
+		res.Remedy = leaky.Stored.If(action.Takes())
+	case asks && len(present) > 0 && res.Remaining <= int64(len(present))+r.slotsOfWaiters(seats):
+		res.Allowed = false // it gets no place, because a queue does not know of guests
 		res.RetryAfter = min(seatWait, c.Rule.Window())
 	default:
 		if res = t.applyToWords(action, c, now, changed); !res.NoRoom {
@@ -61,6 +68,7 @@ func (t *Table) applyWithGuests(action leaky.Action, c *leaky.Check, now int64, 
 		if action.Takes() && res.Allowed {
 			present = append(present, guest{c.Ticket, r.expiry()})
 			t.setGuests(c.Fingerprint, present)
+			res.Remedy = leaky.Stored
 		}
 	}
 	res.Remaining -= int64(len(present))
@@ -70,7 +78,7 @@ func (t *Table) applyWithGuests(action leaky.Action, c *leaky.Check, now int64, 
 	return res
 }
 
-// keepGuests removes the other guests of a count, and returns those that stay.
+// keepGuests removes the guests of a count for which stays is false, and returns the others. The caller must hold estimating.
 func (t *Table) keepGuests(fingerprint uint64, stays func(guest) bool) []guest {
 	present := slices.DeleteFunc(t.guests.of[fingerprint], func(g guest) bool { return !stays(g) })
 	t.setGuests(fingerprint, present)

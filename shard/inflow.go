@@ -10,13 +10,13 @@ import (
 // A hand-over, a merge or a snapshot can fill a node as a flood of invented keys does, but only a flood goes on. So both
 // defences against floods go by the growth beyond what the node has inherited:
 //
-//   - It drops disposable counters only after new keys have asked for 1/16 of the capacity, see [Inflow.Overrun].
+//   - The node drops disposable counters only after new keys have asked for 1/16 of the capacity, see [Inflow.Overrun].
 //   - Invented keys may exceed their shares by an allowance of up to 2/16, see [Inflow.Allows].
 //
 // Neither a hand-over nor a restart renews the allowance, or each would give a flood more memory. A node earns it only
 // with free room in its own partitions, see [Inflow.Review].
 
-// measured is a *shard.Room.
+// measured is what an [Inflow] reads of its [Room].
 type measured interface {
 	Capacity() int64
 	Held() int64
@@ -28,14 +28,20 @@ type measured interface {
 
 // Inflow measures the growth of a room. It is safe for concurrent use.
 type Inflow struct {
-	room     measured
-	capacity int64 // of the room; a copy, so that the compiler inlines Allows
+	room measured
+	// capacity is a copy of the room's capacity, so that the compiler inlines Allows.
+	capacity int64
 
-	mu        sync.Mutex   // serializes writers; decisions only read
-	inherited atomic.Int64 // the value of Held from which growth counts
-	ceiling   atomic.Int64 // the value of Held at which the allowance is spent
-	forgiven  atomic.Int64 // decisions that had found no room before growth began to count
-	hadRoom   atomic.Bool  // see StartedCrowded
+	// mu serializes the writers of the fields below. Decisions only read them, and take no lock.
+	mu sync.Mutex
+	// inherited is the value of [Room.Held] from which growth counts.
+	inherited atomic.Int64
+	// ceiling is the value of [Room.Held] at which the allowance is spent.
+	ceiling atomic.Int64
+	// forgiven is the number of decisions that had found no room before growth began to count.
+	forgiven atomic.Int64
+	// hadRoom is true once a review has found the room not crowded, and its own invented counters below half of the capacity.
+	hadRoom atomic.Bool
 }
 
 // newInflow returns the gauge of an empty room. It has no allowance yet.

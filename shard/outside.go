@@ -15,14 +15,14 @@ import (
 //   - If it gets room, its count begins with its estimate. A period keeps those units apart, see inherited.go.
 //   - A count moves back if it is dropped, see [Table.KeepEstimate], or if it rolls and gets no room for its next cell.
 //
-// Nothing can be taken out of a sketch, so refunds and resets do not reach it. Other nodes get no copy.
+// A refund or a reset lowers the estimate of its own key, and of no other, see giveback.go. Other nodes get no copy of the sketch.
 //
 // The first call that finds no room opens a sheet. A call for the same key that is under way at that instant, and still
 // finds room, misses its units.
 
 // applyToCount applies an action as if the count had no penalty.
 func (t *Table) applyToCount(action leaky.Action, c *leaky.Check, now int64, changed report) leaky.Result {
-	if isIdle := t.room.sketch.Idle() && !t.guests.exist.Load(); isIdle || !t.mayHaveEstimate(c) {
+	if isIdle := t.room.sketch.Idle() && !t.guests.exist.Load(); isIdle || !t.mayHaveEstimate(action, c) {
 		res := t.applyToWords(action, c, now, changed)
 		if !res.NoRoom {
 			return res
@@ -46,14 +46,14 @@ func (t *Table) applyToCount(action leaky.Action, c *leaky.Check, now int64, cha
 }
 
 // mayHaveEstimate reports whether any key of the check's rule counts outside the table.
-func (t *Table) mayHaveEstimate(c *leaky.Check) bool {
+func (t *Table) mayHaveEstimate(action leaky.Action, c *leaky.Check) bool {
 	switch {
 	case !t.room.estimates(c):
 		return false
 	case c.Rule.Traits().Tickets:
 		return t.guests.exist.Load()
 	}
-	return !c.Rule.Bans() && t.room.hasSheets(c)
+	return !c.Rule.Bans() && t.room.hasSheets(action, c)
 }
 
 // isUnstored reports whether a result of the table admits units for which it has no room.
@@ -89,6 +89,8 @@ func (t *Table) applyWithEstimate(action leaky.Action, c *leaky.Check, now int64
 		return e.peek()
 	case action.Takes():
 		return e.take(changed)
+	case action.GivesBack():
+		return e.giveBack(action, changed)
 	case action == leaky.Charge && canBeCharged && c.Cost > 0:
 		return e.spend(action, changed)
 	}

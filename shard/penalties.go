@@ -34,7 +34,7 @@ func (t *Table) applyWithPenalty(action leaky.Action, c *leaky.Check, now int64,
 			return res
 		}
 	}
-	res := t.room.notePeek(action, t.ownResult(action, c, now, changed))
+	res := t.room.notePeek(action, t.doubted(c, t.ownResult(action, c, now, changed), now))
 	if attempted := action.Takes() || c.Attempt; attempted && exhausted(c, res) {
 		return penalized(res, t.startPenalty(c, now, changed))
 	}
@@ -69,18 +69,27 @@ func exhausted(c *leaky.Check, res leaky.Result) bool {
 	return !res.Allowed && !res.Never && !res.NoRoom && !c.Rule.Bans()
 }
 
+// doubted sets NoRoom in a refusal if the count may still hold units of the estimate with which it began. Such a refusal may
+// be false, and so starts no penalty.
+func (t *Table) doubted(c *leaky.Check, res leaky.Result, now int64) leaky.Result {
+	if exhausted(c, res) && t.isInDoubt(c, now) {
+		res.NoRoom = true
+	}
+	return res
+}
+
 // overcharges reports whether a charge would exceed the limit.
 func (t *Table) overcharges(c *leaky.Check, now int64) bool {
-	res := t.applyToCount(leaky.Peek, c, now, ignoreChange)
+	res := t.doubted(c, t.applyToCount(leaky.Peek, c, now, ignoreChange), now)
 	return exhausted(c, res) || res.Never && c.Cost > 0
 }
 
-// lacksRoomForCharge decides a check of cost 0 if the node could not store the charge that may follow, or the penalty that
-// this charge would start. Only a penalty refuses a cost of 0, so the key would otherwise have no limit.
+// lacksRoomForCharge decides a check of cost 0 if the node could not store the charge that may follow, or if that
+// charge could start no penalty. Only a penalty refuses a cost of 0, so the key would otherwise have no limit.
 func (t *Table) lacksRoomForCharge(action leaky.Action, c *leaky.Check, now int64) (_ leaky.Result, lacks bool) {
 	unit := *c
 	unit.Cost = 1
-	res := t.ownResult(leaky.Peek, &unit, now, ignoreChange)
+	res := t.doubted(c, t.ownResult(leaky.Peek, &unit, now, ignoreChange), now)
 	if exhausted(c, res) && t.lacksRoomForPenalty(c.Penalty) {
 		if action.Takes() || c.Attempt { // an operator's look must not make the node seem full
 			t.room.countEarlyRefusal()
@@ -121,8 +130,9 @@ func (t *Table) startPenalty(c *leaky.Check, now int64, changed report) time.Dur
 
 // penaltyCounts counts the penalties that the tables of a node have started.
 type penaltyCounts struct {
-	mu       sync.Mutex
-	byBucket map[uint64]uint64 // see leaky.Penalty.Bucket
+	mu sync.Mutex
+	// byBucket has the number of penalties by [leaky.Penalty].Bucket. mu protects it.
+	byBucket map[uint64]uint64
 }
 
 func (r *Room) penalties() *penaltyCounts {

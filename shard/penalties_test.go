@@ -6,11 +6,12 @@ import (
 	"time"
 
 	"weir/leaky"
+	"weir/tests/kit/leakytest"
 )
 
 // checksWithPenalty returns a check of 2 units a minute for each kind that a policy can choose.
 func checksWithPenalty(lengths ...time.Duration) (checks []leaky.Check) {
-	for _, kind := range leaky.AllKinds() {
+	for _, kind := range leakytest.AllKinds() {
 		if kind.Field == 0 {
 			continue
 		}

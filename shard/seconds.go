@@ -8,7 +8,7 @@ import (
 	"weir/leaky"
 )
 
-// This file ends the counts of a second. A tally expires at a whole minute, so they would take room for up to two.
+// This file ends the counts of one-second periods. A tally expires at a whole minute, so they would take room for up to two minutes.
 //
 // Only the table that has begun such a count knows its end. It empties the count when it begins a later one, and reports that
 // like any change, so that the replica follows. A sweep empties it without a report: the replica of a table that has fallen idle
@@ -17,16 +17,20 @@ import (
 // secondGrace is how long such a count outlives its second, for nodes whose wall clocks are behind.
 const secondGrace = int64(2 * time.Second)
 
-// second is a count of a second that this table has begun.
+// second is the count of a one-second period that this table has begun.
 type second struct {
 	fingerprint uint64
-	due         int64 // when to empty it
-	expiry      int64 // the latest that its tally can have, unless an edit of the calendar has prolonged it
+	// due is when to empty the count: secondGrace after the end of its period.
+	due int64
+	// expiry is the latest expiry that the count's tally can have, unless an edit of the calendar has prolonged the period.
+	expiry int64
 }
 
-// seconds has those that are not yet reported as empty, in the order of their beginning.
+// seconds has a table's counts of one-second periods that it has not yet reported as empty.
 type seconds struct {
-	mu   sync.Mutex // taken before Table.mu
+	// mu protects list. Lock it before Table.mu.
+	mu sync.Mutex
+	// list is in the order in which the counts began.
 	list []second
 }
 
@@ -35,7 +39,7 @@ func isOfASecond(c *leaky.Check) bool {
 	return c.Zoned.Fingerprint != 0 && c.Rule.Window() == time.Second
 }
 
-// applyToSecond is applyToCount for such a check.
+// applyToSecond is applyToCount for a check in a one-second period. If that begins a count, it notes when to empty it.
 func (t *Table) applyToSecond(action leaky.Action, c *leaky.Check, now int64, changed report) leaky.Result {
 	isNew := t.Get(c.Fingerprint) == 0
 	res := t.applyToCount(action, c, now, changed)

@@ -2,6 +2,7 @@ package shard
 
 import (
 	"io"
+	"iter"
 
 	"weir/leaky"
 	"weir/shard/internal/sketch"
@@ -9,8 +10,12 @@ import (
 
 // This file says which sheets of the sketch a check uses, and lets the owner of the tables keep them.
 
-// SketchBytes is the most memory that the sketch takes for each count of the capacity.
-const SketchBytes = 16
+// SketchBytes is the most memory that the sketch takes for each count of the capacity: 16 bytes for its sheets, and
+// 2 for its credits.
+const SketchBytes = 18
+
+// minSketchCounts is the capacity whose sketch all smaller rooms get, too.
+const minSketchCounts = 1 << 16
 
 // Class is what the sketch needs to know about the rule of a count. The zero Class gets no estimate.
 type Class = sketch.Class
@@ -43,15 +48,37 @@ func groupOf(c *leaky.Check) sketch.Group {
 }
 
 func classOf(c *leaky.Check) Class {
-	limit := c.Rule.Limit()
-	return sketch.NewClass(groupOf(c), limit, limit*(1+c.Rule.Traits().DebtWindows))
+	limit, kind := c.Rule.Limit(), c.Rule.Traits()
+	class := sketch.NewClass(groupOf(c), limit, limit*(1+kind.DebtWindows))
+	if kind.NoRefund {
+		return class.WithoutRefunds()
+	}
+	return class
 }
 
 // estimates reports whether the check counts by an estimate if it has no room.
-func (r *Room) estimates(c *leaky.Check) bool { return r.OnFull() == Estimate && !c.IsBill() }
+func (r *Room) estimates(c *leaky.Check) bool { return r.OnFull() == Estimate && !c.Bill }
 
-func (r *Room) hasSheets(c *leaky.Check) bool {
-	return r.sketch.Has(groupOf(c)) || r.sketch.Has(sharedClass(c).Group)
+// hasSheets reports whether an action on the check's count concerns any sheet.
+func (r *Room) hasSheets(action leaky.Action, c *leaky.Check) bool {
+	if r.sketch.Has(groupOf(c)) || r.sketch.Has(sharedClass(c).Group) {
+		return true
+	}
+	if action.GivesBack() {
+		for range r.otherWindows(c) {
+			return true
+		}
+	}
+	return false
+}
+
+// otherWindows yields the further classes in which a refund or a reset must look for the check's units. If the key of a count
+// has no window, those actions need not know the window under which the units were taken.
+func (r *Room) otherWindows(c *leaky.Check) iter.Seq[Class] {
+	if !c.Rule.Traits().RunsOn {
+		return func(func(Class) bool) {}
+	}
+	return r.sketch.Siblings(classOf(c))
 }
 
 // ClassOf returns what [Table.KeepEstimate] needs to know about the check's count.
@@ -62,23 +89,34 @@ func (r *Room) ClassOf(c *leaky.Check) Class {
 	return classOf(c)
 }
 
-// KeepEstimate adds the units of a count that is one tally to the sketch, before the caller drops it and its [Inherited] units.
-// They should leave out the estimate that it began with. No decision may run at the same time. It reports false if the units
-// would be lost, although they have a right to an estimate.
+// KeepEstimate adds the units of a count that is one tally to the sketch, before the caller drops it and its inherited units.
+// The units should leave out the estimate that the count began with, unless a refund or a reset has lowered that since. No
+// decision may run at the same time. KeepEstimate reports false if the units would be lost, although they have a right to an
+// estimate.
 func (t *Table) KeepEstimate(class Class, fingerprint uint64, units, now int64) bool {
 	if class == (Class{}) || t.room.OnFull() != Estimate {
 		return true
+	}
+	if class == Unmarked { // its cells cannot count as far as the unknown limit, so each key gets only one unit there
+		if earlier, _ := t.room.sketch.Count(class, fingerprint, now, 0); earlier > 0 {
+			return false
+		}
 	}
 	w := t.Get(fingerprint)
 	return t.room.sketch.Add(class, fingerprint, min(units, leaky.TallyUnits(w)), now, max(leaky.TallyExpiry(w)-now, 0))
 }
 
-// WrongShare returns about what share of new keys the estimates refuse at once, under the rule where that is highest.
-func (r *Room) WrongShare(now int64) float64 {
+// EstimateErrors says for what share of new keys the estimates are far too high, and how many refunds they have forgotten.
+type EstimateErrors = sketch.Errors
+
+// EstimateErrors returns about how wrong the estimates are, under the rules where they are worst.
+func (r *Room) EstimateErrors(now int64) EstimateErrors {
+	wrong := r.sketch.Errors(now)
 	if r.guests.Load() >= r.mostGuests() {
-		return 1
+		wrong.Inflated = 1
+		wrong.Exhausted = 1
 	}
-	return r.sketch.WrongShare(now)
+	return wrong
 }
 
 // Estimates is the sketch of a room, as the owner of the tables sees it.
@@ -87,22 +125,22 @@ type Estimates struct{ sketch *sketch.Sketch }
 // Estimates returns the room's sketch.
 func (r *Room) Estimates() Estimates { return Estimates{&r.sketch} }
 
-// Bytes returns the memory that they take. It is 0 if there are none.
+// Bytes returns the memory that the sketch takes. It is 0 if there are no estimates.
 func (e Estimates) Bytes() int64 { return e.sketch.Bytes() }
 
-// Sweep frees those that have ended.
+// Sweep frees the sheets whose units have all had their life.
 func (e Estimates) Sweep(now int64) { e.sketch.Sweep(now) }
 
-// Purge forgets those of a day or more.
+// Purge forgets the estimates whose windows or lives last about a day or more.
 func (e Estimates) Purge() { e.sketch.Forget(long) }
 
-// TakeChanged reports whether they have counted units since the last call.
+// TakeChanged reports whether the sketch has counted or given back units since the last call.
 func (e Estimates) TakeChanged() bool { return e.sketch.TakeChanged() }
 
-// Encode writes them.
+// Encode writes the sketch.
 func (e Estimates) Encode(w io.Writer) error { return e.sketch.Encode(w) }
 
-// Decode replaces them by those that Encode has written, in so many bytes. It adds shift to their instants.
+// Decode replaces the sketch by one that Encode has written, in size bytes. It adds shift to the instants of that sketch.
 func (e Estimates) Decode(r io.Reader, size, shift int64) error {
 	return e.sketch.Decode(r, size, shift)
 }

@@ -66,7 +66,7 @@ func (s *span) take(counts []int64, changed report) leaky.Result {
 	return s.result(counts, 0)
 }
 
-// result returns that of a peek.
+// result returns the result of a peek with that cost, given the units of each cell.
 func (s *span) result(counts []int64, cost int64) leaky.Result {
 	res := s.check.Rule.Peek(0, s.now, cost)
 	for age, n := range counts {

@@ -19,9 +19,21 @@ func (t *target) admin(i int) adminPort { return adminPort{t.addresses[i].Admin,
 
 // get returns the body of the answer, whatever its status.
 func (a adminPort) get(ctx context.Context, path string) ([]byte, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, a.access.URL(a.address)+path, nil)
+	return a.call(ctx, http.MethodGet, path)
+}
+
+// post is like get. Its request has no body.
+func (a adminPort) post(ctx context.Context, path string) ([]byte, error) {
+	return a.call(ctx, http.MethodPost, path)
+}
+
+func (a adminPort) call(ctx context.Context, method, path string) ([]byte, error) {
+	req, err := http.NewRequestWithContext(ctx, method, a.access.URL(a.address)+path, nil)
 	if err != nil {
 		return nil, err
+	}
+	if method == http.MethodPost {
+		req.Header.Set("Content-Type", "application/json")
 	}
 	client := http.DefaultClient
 	if a.access.TLS != nil {

@@ -12,10 +12,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"time"
 
+	"weir/bench/compare/internal/features"
 	"weir/bench/compare/internal/process"
 	"weir/bench/compare/internal/turns"
 	"weir/bench/internal/report"
@@ -29,6 +29,7 @@ type comparison struct {
 	policy    string // the file of policy.yaml
 	usual     turns.Schedule
 	long      turns.Schedule // for the README's table
+	ofKinds   turns.Schedule // for the part kinds
 	duration  time.Duration  // measurements without turns last multiples of it
 	keys      uint64         // number of keys
 	inTable   uint64         // keys for bench/compare/table
@@ -47,6 +48,8 @@ type comparison struct {
 	tenantCounts  []int
 	tenants       tenantFlags
 	floods        floodFlags
+
+	featureGroups []features.Group // of the part kinds
 
 	failoverSeconds int // after the event
 
@@ -90,6 +93,10 @@ func (f *compareFlags) run(ctx context.Context, stdout, stderr io.Writer) error 
 	}
 	c.usual = f.schedule(16)
 	c.long = f.schedule(80)
+	c.ofKinds = f.schedule(kindsRounds)
+	if c.featureGroups, err = f.featureGroups(); err != nil {
+		return err
+	}
 	c.duration = max(f.Duration, c.duration)
 	if err := c.find(f.Programs, f.needed()); err != nil {
 		return err
@@ -97,7 +104,7 @@ func (f *compareFlags) run(ctx context.Context, stdout, stderr io.Writer) error 
 	if len(f.Flood.Node) == 1 {
 		c.weir = f.Flood.Node[0]
 	}
-	c.report = report.Report{Date: time.Now(), Machine: machine(), Command: f.command()}
+	c.report = report.Report{Date: time.Now(), Machine: report.Machine(), Command: f.command()}
 	if f.withholdsNoise() {
 		if err := c.checkMachine(f.parts()); err != nil {
 			return err
@@ -157,20 +164,6 @@ func writeTo(name string, write func(io.Writer) error) error {
 		return err
 	}
 	return errors.Join(write(file), file.Close())
-}
-
-// machine describes this machine.
-func machine() string {
-	model := runtime.GOARCH
-	if text, err := os.ReadFile("/proc/cpuinfo"); err == nil {
-		for l := range strings.Lines(string(text)) {
-			if name, value, found := strings.Cut(l, ":"); found && strings.TrimSpace(name) == "model name" {
-				model = strings.TrimSpace(value)
-				break
-			}
-		}
-	}
-	return fmt.Sprintf("%d cores of %s, %s, %s", runtime.NumCPU(), model, runtime.GOOS, runtime.Version())
 }
 
 // row adds a figure to the report.

@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"weir/bench/compare/internal/features"
 	"weir/bench/compare/internal/turns"
 )
 
@@ -26,9 +28,10 @@ type compareFlags struct {
 	Customers uint64 `default:"100000" help:"Overrides and reported customers in the part customers, up to 1048576. The part million has ten times as many, up to a million. --quick takes a tenth." placeholder:"N"`
 
 	Frameworks []string      `enum:"Flask,Django,FastAPI,Express,net/http,gRPC" help:"Run only these in the part applications: ${enum}." placeholder:"NAME"`
-	Baseline   string        `help:"Compare with this other build of weir, instead of the peers." placeholder:"PATH"`
+	Baseline   string        `help:"Compare with this other build of weir, instead of the peers. The part kinds does so for each feature." placeholder:"PATH"`
 	Loads      []string      `enum:"idle,900,new-callers,64,512,600,new-orgs" help:"Compare with peers or the baseline only under these loads: ${enum}." placeholder:"LOAD"`
-	Pairs      uint8         `help:"Turns of each side, instead of 16, or 80 for the README's table." placeholder:"N"`
+	Features   string        `help:"In the part kinds, run only the cases that match, such as lockout or '^batches, one node: .*slot'." placeholder:"REGEXP"`
+	Pairs      uint8         `help:"Turns of each side, instead of 16, or 80 for the README's table, or 10 in the part kinds." placeholder:"N"`
 	Duration   time.Duration `help:"Length of a turn, instead of 250ms. With long turns, lower --pairs." placeholder:"TIME"`
 	Profiles   string        `help:"Repeat each load of --loads, and of known customers, and write the nodes' CPU profiles to this directory." placeholder:"DIR"`
 
@@ -55,9 +58,22 @@ func (f *compareFlags) parts() []part {
 	case len(f.Only) > 0:
 		return slices.DeleteFunc(allParts(), func(p part) bool { return !slices.Contains(f.Only, p.name) })
 	case f.Baseline != "":
-		return baselineParts()
+		return append(baselineParts(), kindsPart)
 	}
 	return pageParts()
+}
+
+// featureGroups returns the chosen cases of the part kinds.
+func (f *compareFlags) featureGroups() ([]features.Group, error) {
+	pattern, err := regexp.Compile(f.Features)
+	if err != nil {
+		return nil, fmt.Errorf("--features: %w", err)
+	}
+	groups := features.Matching(pattern)
+	if len(groups) == 0 {
+		return nil, fmt.Errorf("--features: %q matches no case; leave the flag out to see them all", f.Features)
+	}
+	return groups, nil
 }
 
 func (f *compareFlags) checkPart(name string) error {
@@ -81,6 +97,9 @@ func (f *compareFlags) check() error {
 	}
 	if len(f.Redis) == 0 {
 		return errors.New("--redis: name at least one server")
+	}
+	if _, err := f.featureGroups(); err != nil {
+		return err
 	}
 	if f.Duration < 0 {
 		return errors.New("--duration: give a positive time, such as 2s")
@@ -166,6 +185,9 @@ func (f *compareFlags) changes() (flags string) {
 	}
 	if len(f.Loads) > 0 {
 		flags += " --loads " + strings.Join(f.Loads, ",")
+	}
+	if f.Features != "" {
+		flags += fmt.Sprintf(" --features %q", f.Features)
 	}
 	if f.Pairs != 0 {
 		flags += fmt.Sprint(" --pairs ", f.Pairs)

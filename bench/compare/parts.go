@@ -12,6 +12,9 @@ type part struct {
 	run  func(*comparison) error
 }
 
+// kindsPart is on the page of results, and also compares with --baseline.
+var kindsPart = part{"kinds", (*comparison).kinds}
+
 // pageParts returns the parts of the page of results.
 func pageParts() []part {
 	return []part{
@@ -30,7 +33,7 @@ func pageParts() []part {
 		{"failover", (*comparison).failover},
 		{"tenant", (*comparison).tenant},
 		{"proxies", (*comparison).proxies},
-		{"kinds", (*comparison).kinds},
+		kindsPart,
 		{"quota-writes", (*comparison).quotaWrites},
 		{"restarts", (*comparison).restarts},
 		{"customers", (*comparison).customers},
@@ -52,7 +55,8 @@ func baselineParts() []part {
 }
 
 func allParts() []part {
-	return slices.Concat(pageParts(), baselineParts(), []part{{"notify", (*comparison).notify}})
+	onRequest := []part{{"notify", (*comparison).notify}, {"namespaces", (*comparison).namespaces}, {"queues", (*comparison).queues}}
+	return slices.Concat(pageParts(), baselineParts(), onRequest)
 }
 
 func namesOf(parts []part) (names []string) {

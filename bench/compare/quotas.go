@@ -12,7 +12,7 @@ import (
 func (c *comparison) quotaWrites() error {
 	const batch = 100
 	counters := c.inTable / 50 // a node's snapshot stays below 3 MB, so it is written every 30 seconds
-	policy, err := c.writePolicy(kindsPolicy)
+	policy, err := c.writePolicy(monthPolicy)
 	if err != nil {
 		return err
 	}

@@ -13,7 +13,7 @@ import (
 
 // restarts measures the memory and the files of a node that is killed soon after each start.
 func (c *comparison) restarts() error {
-	policy, err := c.writePolicy(kindsPolicy)
+	policy, err := c.writePolicy(monthPolicy)
 	if err != nil {
 		return err
 	}

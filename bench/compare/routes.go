@@ -1,6 +1,7 @@
 package main
 
 import (
+	_ "embed"
 	"fmt"
 	"strings"
 	"time"
@@ -13,15 +14,11 @@ import (
 // plainPolicy has the routes of package routes.
 const plainPolicy = "bench/policy.yaml"
 
-// Routes of kinds.yaml and team.yaml. They admit every request of a run.
-var (
-	period   = routes.Route{Name: "GET /guilds/:guild_id/events", Model: routes.Open.Model}
-	slots    = routes.Route{Name: "GET /guilds/:guild_id/export", Model: routes.Open.Model}
-	fixed    = routes.Route{Name: "GET /guilds/:guild_id/invites", Model: routes.Open.Model}
-	rolling  = routes.Route{Name: "GET /guilds/:guild_id/members", Model: routes.Open.Model}
-	refunded = routes.Route{Name: client.Refunded, Model: routes.Open.Model}
-	team     = routes.Route{Name: client.Team, Model: routes.Open.Model}
-)
+//go:embed month.yaml
+var monthPolicy []byte
+
+// period is the route of month.yaml. It admits every request of a run.
+var period = routes.Route{Name: "GET /guilds/:guild_id/events", Model: routes.Open.Model}
 
 // search is the README's request, with the limit of its bucket user.
 var search = routes.Route{Name: client.Search, Model: load.Model{Limit: 100, Window: time.Minute}}

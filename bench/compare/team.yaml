@@ -1,6 +1,7 @@
 # A request of this policy counts in three partitions, and its answer has five headers.
 version: 1
-global: {limit: 1000000000, window: 366d}
+mode: in_order
+global: {limit: 1000000000, window: 366d, effect: revoke_session}
 buckets:
   user: {limit: 1000000000, window: 366d}
   team: {limit: 1000000000, window: 366d, key: [params.org]}

@@ -19,7 +19,7 @@ type trial struct {
 	Row       flood.Row
 	Server    string
 	Seconds   int
-	Builds    []string // of weir, for the nodes in turn
+	Builds    []string // Builds has the paths of the binaries of weir, which the nodes use in turn.
 	Redis     string
 	Directory string
 	Logs      string // "": none are kept
@@ -101,7 +101,7 @@ func (t *trial) startNodes(c *comparison, policy string) (*target, error) {
 	return nodes, nil
 }
 
-// startNode starts a node whose API listens on all addresses of the trial's network.
+// startNode starts a node whose API listens on all addresses of the trial's network namespace, without tokens.
 func (t *trial) startNode(i int, name string, at process.Addresses, args ...string) (*process.Process, error) {
 	log, err := t.createLog(name + ".log")
 	if err != nil {
@@ -109,7 +109,7 @@ func (t *trial) startNode(i int, name string, at process.Addresses, args ...stri
 	}
 	host, port, _ := net.SplitHostPort(at.HTTP)
 	at.HTTP = net.JoinHostPort("0.0.0.0", port)
-	node, err := process.StartNode(t.Builds[i%len(t.Builds)], name, at, append(args, "--advertise", host)...)
+	node, err := process.StartNode(t.Builds[i%len(t.Builds)], name, at, append(args, "--advertise", host, "--insecure")...)
 	if err != nil {
 		return nil, err
 	}

@@ -79,7 +79,7 @@ func TestResultsSupportTheLossesInTheReadme(t *testing.T) {
 	increx, hasIncrex := ratioOf(results, "INCREX, "+throughput64.name)
 	far, _ := ratioOf(results, "README's request, "+farMedian.name)
 	var tailLowest, tailHighest float64
-	_, tailErr := fmt.Sscanf(cellOf(results, "95 % interval", withPrimary+"Go, "+returningTail.name), "%f–%f", &tailLowest, &tailHighest)
+	_, tailErr := fmt.Sscanf(cellOf(results, "95 % interval", "Go, "+returningTail.name), "%f–%f", &tailLowest, &tailHighest)
 	for claim, holds := range map[string]bool{
 		"slower at the 99th percentile":                  tailErr == nil && above(0, tailLowest, tailHighest),
 		"slower than with Redis' `INCREX`":               hasIncrex && increx < 1,

@@ -41,7 +41,7 @@ func newNode(onFull shard.OnFull) *node {
 
 // take takes a unit for an invented key, and reports whether it was allowed.
 func (n *node) take(rule leaky.Rule, key uint64) bool {
-	n.check = leaky.Check{Fingerprint: key | 1, Rule: rule.EndingIn(month - time.Duration(n.now-start)), Cost: 1, Unbilled: true}
+	n.check = leaky.Check{Fingerprint: key | 1, Rule: rule.EndingIn(month - time.Duration(n.now-start)), Cost: 1}
 	return n.tables[key%ring.Partitions].Apply(leaky.Take, &n.check, n.now, func(uint64) {}).Allowed
 }
 
@@ -76,31 +76,68 @@ func (l limit) rule() leaky.Rule {
 	return rule
 }
 
-// refusedShare floods a node with so many keys in each window, and returns the share of honest visitors that it refuses in
-// the last window. Each key of the flood makes that many requests.
-func (l limit) refusedShare(keys, requests int) float64 {
+// otherLimits are the twelve further limits of a large policy. No two of them share a sheet.
+var otherLimits = []limit{
+	{kind: leaky.Bucket, limit: 10, window: time.Second},
+	{kind: leaky.Bucket, limit: 600, window: time.Minute},
+	{kind: leaky.Bucket, limit: 30, window: 10 * time.Minute},
+	{kind: leaky.Bucket, limit: 50, window: time.Hour},
+	{kind: leaky.Bucket, limit: 1000, window: 24 * time.Hour},
+	{kind: leaky.Meter, limit: 100_000, window: time.Hour},
+	{kind: leaky.Quota, limit: 3, window: time.Hour},
+	{kind: leaky.Quota, limit: 10, window: 24 * time.Hour},
+	{kind: leaky.Cooldown, limit: 1, window: 30 * time.Second},
+	{kind: leaky.Fixed, limit: 20, window: 15 * time.Minute},
+	{kind: leaky.Rolling, limit: 100, window: 6 * time.Hour},
+	{kind: leaky.Period, limit: 5000, window: month},
+}
+
+// traffic is what a node gets in each window of the flooded limit, beside the honest visitors of that limit.
+type traffic struct {
+	keys     int // the number of keys in the flood
+	requests int // the number of requests for each of these keys
+	others   int // the number of new visitors under each of otherLimits
+}
+
+// harm is what a flood does to honest visitors in the last window.
+type harm struct {
+	refused  float64 // the share of the visitors that is refused
+	inflated float64 // the highest value of the metric weir_estimate_inflated_ratio
+}
+
+// flood sends a node the traffic for three windows, or for one period.
+func (l limit) flood(in traffic) (h harm) {
 	const steps, visitorsInStep = 20, 250
 	windows := 3
 	if l.kind == leaky.Period {
 		windows = 1
 	}
-	n, rule, refused := newNode(shard.Estimate), l.rule(), 0
+	n, rule := newNode(shard.Estimate), l.rule()
 	for step := range windows * steps {
-		for range keys / steps {
+		for range in.keys / steps {
 			key := rand.Uint64()
-			for range requests {
+			for range in.requests {
 				n.take(rule, key)
 			}
 		}
-		for range visitorsInStep {
-			if isMeasured := step >= (windows-1)*steps; !n.admits(rule, l.requests) && isMeasured {
-				refused++
+		for _, other := range otherLimits {
+			for range in.others / steps {
+				n.admits(other.rule(), 1)
 			}
+		}
+		isMeasured := step >= (windows-1)*steps
+		for range visitorsInStep {
+			if !n.admits(rule, l.requests) && isMeasured {
+				h.refused += 1.0 / (steps * visitorsInStep)
+			}
+		}
+		if isMeasured {
+			h.inflated = max(h.inflated, n.room.EstimateErrors(n.now).Inflated)
 		}
 		n.now += int64(l.window) / steps
 		n.sweep()
 	}
-	return float64(refused) / (steps * visitorsInStep)
+	return h
 }
 
 // admits reports whether all requests of a new visitor pass.
@@ -114,36 +151,65 @@ func (n *node) admits(rule leaky.Rule, requests int) bool {
 	return true
 }
 
+// row writes the first columns of a row, and then a share for each size of the flood.
+func row(b *strings.Builder, columns string, share func(requests int) float64) {
+	b.WriteString("| " + columns + " |")
+	for times := 2; times <= 16; times *= 2 {
+		fmt.Fprintf(b, " %.1f %% |", 100*share(times*capacity/2))
+	}
+	b.WriteString("\n")
+}
+
+const sizesOfFloods = "2 × | 4 × | 8 × | 16 × |\n|---|---|---|---|---|---|\n"
+
 func shares(b *strings.Builder) {
-	b.WriteString("| limit | requests of each invented key | 2 × | 4 × | 8 × | 16 × |\n|---|---|---|---|---|---|\n")
+	b.WriteString("| limit | requests of each invented key | " + sizesOfFloods)
 	for _, l := range limits {
-		for _, requests := range slices.Compact([]int{1, int(min(l.limit, 5))}) {
-			fmt.Fprintf(b, "| %s | %d |", l.name, requests)
-			for times := 2; times <= 16; times *= 2 {
-				fmt.Fprintf(b, " %.1f %% |", 100*l.refusedShare(times*capacity/2/requests, requests))
-			}
-			b.WriteString("\n")
+		for _, each := range slices.Compact([]int{1, int(min(l.limit, 5))}) {
+			row(b, fmt.Sprint(l.name, " | ", each), func(requests int) float64 {
+				return l.flood(traffic{keys: requests / each, requests: each}).refused
+			})
 		}
+	}
+}
+
+func sharesBesideOthers(b *strings.Builder) {
+	b.WriteString("| limit | new visitors of each other limit | " + sizesOfFloods)
+	for _, l := range limits[:2] {
+		for _, others := range []int{0, 20, 200, 2000} {
+			row(b, fmt.Sprint(l.name, " | ", others), func(requests int) float64 {
+				return l.flood(traffic{keys: requests, requests: 1, others: others}).refused
+			})
+		}
+	}
+}
+
+func alerts(b *strings.Builder) {
+	b.WriteString("| limit | requests of each invented key | " + sizesOfFloods)
+	for _, each := range []int{1, 5} {
+		row(b, fmt.Sprint("a lockout of 5 | ", each), func(requests int) float64 {
+			return limits[0].flood(traffic{keys: requests / each, requests: each}).inflated
+		})
 	}
 }
 
 // timeOf returns the median time of a take, in a node that has got so many keys. A key is one of the first 10,000, or new.
 func timeOf(onFull shard.OnFull, keys int, isNew bool) time.Duration {
-	const rounds, takes, known = 15, 100_000, 10_000
+	const rounds, takes, known = 1500, 1000, 10_000 // so short a round is seldom interrupted, even on a busy machine
 	n, rule := newNode(onFull), limit{kind: leaky.Bucket, limit: 1000, window: 2 * time.Hour}.rule()
 	keyOf := func(i int) uint64 { return leaky.Derive(1, uint64(i)) }
 	for i := range keys {
 		n.take(rule, keyOf(i))
 	}
 	var times []time.Duration
-	for range rounds {
+	for round := range rounds {
 		began := time.Now()
 		for i := range takes {
 			if isNew {
 				keys++
 				n.take(rule, keyOf(keys))
 			} else {
-				n.take(rule, keyOf(i%known))
+				n.take(rule, keyOf((round*takes+i)%known))
 			}
 		}
 		times = append(times, time.Since(began)/takes)
@@ -180,7 +246,18 @@ Each figure is the share of 5,000 visitors in the third window, or in the whole 
 
 `)
 	shares(&b)
-	b.WriteString("\n## Time of a take in the table\n\nEach figure is the median of 15 rounds of 100,000 takes, on one core.\n\n")
+	b.WriteString(`
+## A policy with 13 limits
+
+The flood is the same, with one request for each key. Twelve other limits, with windows from a second to a month, each get so many
+new visitors in every 15 minutes. With 2,000, those alone are three quarters of what fills the node.
+
+`)
+	sharesBesideOthers(&b)
+	b.WriteString("\n## The alert\n\nEach figure is the highest `weir_estimate_inflated_ratio` in the third window, with one limit. " +
+		"The alert fires at 1 %.\n\n")
+	alerts(&b)
+	b.WriteString("\n## Time of a take in the table\n\nEach figure is the median of 1,500 rounds of 1,000 takes, on one core.\n\n")
 	costs(&b)
 	if _, err := os.Stdout.WriteString(b.String()); err != nil {
 		os.Exit(1)

@@ -24,11 +24,11 @@ func (c *Client) hasFallback(err error) bool {
 	return c.whenAway != Failing && errors.Is(err, ErrAway)
 }
 
-// decideAlone returns the decision while no node answers. The caller is empty for an operation.
-func (c *Client) decideAlone(action Action, caller *Caller) Decision {
-	d := c.fallback()
-	if c.local != nil && cmp.Or(action, Take) == Take {
-		if wait := c.local.take(caller); wait > 0 {
+// decideAlone returns the decision while no node answers. The request is empty for an operation.
+func (c *Client) decideAlone(action Action, request *Request) Decision {
+	d := awayDecision(c.whenAway == Open && !request.FailsClosed)
+	if d.Allowed && c.local != nil && cmp.Or(action, Take) == Take {
+		if wait := c.local.take(&request.Caller); wait > 0 {
 			d = localRefusal(wait)
 		}
 	}
@@ -44,9 +44,9 @@ func (c *Client) effectOfOutage() string {
 	return map[WhenAway]string{Open: "go ahead uncounted", Closed: "are refused", Failing: "fail"}[c.whenAway]
 }
 
-// fallback returns the decision of WhenAway.
-func (c *Client) fallback() Decision {
-	if c.whenAway == Open {
+// awayDecision returns the decision for a request that fails open or closed.
+func awayDecision(failsOpen bool) Decision {
+	if failsOpen {
 		return Decision{Allowed: true, Degraded: true, Away: true}
 	}
 	return Decision{

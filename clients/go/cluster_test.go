@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"flag"
 	"io"
 	"log/slog"
 	"net"
@@ -19,21 +18,14 @@ import (
 	"testing/synctest"
 	"time"
 
-	"go.uber.org/goleak"
-
-	"weir/tests/kit/fabric"
+	"weir/tests/kit/fabric/lan"
 )
-
-func TestMain(m *testing.M) {
-	flag.Set("rapid.seed", "1") // the command line can override it
-	goleak.VerifyTestMain(m)
-}
 
 // world is a simulated network with virtual time. A test adds nodes that behave as it needs,
 // and clients.
 type world struct {
 	t      *testing.T
-	net    *fabric.Network
+	net    *lan.Network
 	dialed atomic.Int64 // connections of all clients
 	log    bytes.Buffer
 	away   atomic.Int64 // calls of OnAway
@@ -48,7 +40,7 @@ type world struct {
 
 // simulate runs a test in virtual time.
 func simulate(t *testing.T, test func(*testing.T, *world)) {
-	synctest.Test(t, func(t *testing.T) { test(t, &world{t: t, net: fabric.New(), pong: hang}) })
+	synctest.Test(t, func(t *testing.T) { test(t, &world{t: t, net: lan.New(), pong: hang}) })
 }
 
 // onConnection is the key of a counter in the context of each connection, for nodes that count

@@ -154,6 +154,9 @@ func (p *directPool) exchange(ctx context.Context, c *directConn, call *call) (r
 	stop := context.AfterFunc(ctx, func() { c.Close() })
 	c.out = append(append(append(c.out[:0], p.before...), call.path...), p.access.Load().after...)
 	c.out = strconv.AppendInt(c.out, int64(len(call.body)), 10)
+	if call.canQueue {
+		c.out = append(c.out, "\r\n"+canQueueHeader+": true"...)
+	}
 	c.out = append(append(c.out, "\r\n\r\n"...), call.body...)
 	unsent := c.send() // a node that hangs up early may still have said why
 	if unsent == errDisturbed {

@@ -3,9 +3,7 @@ package weir
 import (
 	"cmp"
 	"context"
-	"encoding/binary"
 	"fmt"
-	"io"
 	"log/slog"
 	"net"
 	"net/http"
@@ -18,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/net/dns/dnsmessage"
+	"weir/tests/kit/dnstest"
 )
 
 func TestLoneRequestStaysOnCallersGoroutine(t *testing.T) {
@@ -119,31 +117,12 @@ func TestLate503IsRetriedOnNewConnection(t *testing.T) {
 	})
 }
 
-// resolveToThree answers one DNS query with 127.0.0.1 to 127.0.0.3.
-func resolveToThree(conn net.Conn) {
-	defer conn.Close()
-	var length uint16
-	binary.Read(conn, binary.BigEndian, &length)
-	query, _ := io.ReadAll(io.LimitReader(conn, int64(length)))
-	var m dnsmessage.Message
-	if m.Unpack(query) != nil {
-		return
-	}
-	m.Response, m.Authoritative = true, true
-	for q, i := m.Questions[0], byte(1); q.Type == dnsmessage.TypeA && i <= 3; i++ {
-		m.Answers = append(m.Answers, dnsmessage.Resource{
-			Header: dnsmessage.ResourceHeader{Name: q.Name, Class: q.Class}, Body: &dnsmessage.AResource{A: [4]byte{127, 0, 0, i}},
-		})
-	}
-	answer, _ := m.Pack()
-	conn.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(answer))), answer...))
+// toThree returns a resolver that knows weir.test at 127.0.0.1 to 127.0.0.3.
+func toThree(t *testing.T) *net.Resolver {
+	dns := dnstest.Start(t)
+	dns.Set("weir.test", "127.0.0.1", "127.0.0.2", "127.0.0.3")
+	return dns.Resolver()
 }
-
-var toThree = &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
-	client, server := net.Pipe()
-	go resolveToThree(server)
-	return client, nil
-}}
 
 func TestOneNameIsRetriedAtItsNextAddress(t *testing.T) {
 	first := httptest.NewServer(respond(503, "application/problem+json", `{"detail":"this node is not ready to decide"}`))
@@ -159,7 +138,7 @@ func TestOneNameIsRetriedAtItsNextAddress(t *testing.T) {
 	for _, action := range []Action{Take, Charge} {
 		c, _ := New(Config{Nodes: []string{"http://weir.test.:" + port}, WhenAway: Failing, Timeout: time.Minute})
 		defer c.Close()
-		c.dialer.Resolver = toThree
+		c.dialer.Resolver = toThree(t)
 		_, err := c.Decide(t.Context(), Request{Action: action})
 		same(t, string(action), err, nil)
 	}
@@ -179,7 +158,7 @@ func TestNameWithTwoFailedAddressesReachesTheThird(t *testing.T) {
 	}
 	c, _ := New(Config{Nodes: []string{"http://weir.test.:" + port}, WhenAway: Open, Timeout: time.Minute, Log: slog.New(slog.DiscardHandler)})
 	defer c.Close()
-	c.dialer.Resolver = toThree
+	c.dialer.Resolver = toThree(t)
 	c.dialer.FallbackDelay = time.Hour // one address at a time, also on a busy machine
 	for _, away := range []bool{true, false} {
 		d, _ := c.Decide(t.Context(), request)

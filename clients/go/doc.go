@@ -7,7 +7,8 @@
 // known only afterwards.
 //
 // A [Permit] owns a request from its decision to its end. A handler gets it from [PermitFrom], and
-// other work from [Client.Acquire]. The package weirgrpc has interceptors for gRPC.
+// other work from [Client.Acquire]. The package weirgrpc has interceptors for gRPC, and the
+// folder integration has examples.
 //
 // Concurrent requests share calls. An idle client sends a request to a node at once.
 // While two or three calls are under way, new requests wait and travel together in the next one.
@@ -40,7 +41,7 @@
 //	a call, and its failures  call, repeat, timeout, patience, health, background, failure, strangers, remedy
 //	outages                   away, fallback, outage
 //	connections and JSON      address, dial, names, direct, age, idle_*, json, reader
-//	the permit                permit, slots, refund, visitor
+//	the permit                permit, slots, refund, visitor, waiter, exchange, upload, readahead
 //
 // The remaining sections also hold for the clients for JavaScript and Python.
 //

@@ -70,6 +70,9 @@ func statusError(n *node, resp *http.Response, text []byte) error {
 	if slices.Contains(turnedAway, p.Detail) {
 		return unprocessedError{err}
 	}
+	if p.Status == http.StatusServiceUnavailable && p.Field == namespaceField {
+		return unprocessedError{fmt.Errorf("%w: %s", err, p.Detail)}
+	}
 	if isForeign(p) {
 		return foreignError{err}
 	}

@@ -3,40 +3,35 @@ package weir
 import (
 	"encoding/json"
 	"reflect"
+	"strings"
 	"testing"
 	"time"
-
-	"pgregory.net/rapid"
 )
 
 // The reader decodes an answer as encoding/json does.
 func TestReaderMatchesStandardLibrary(t *testing.T) {
-	text := rapid.OneOf(rapid.String(), rapid.SampledFrom([]string{"a", `"\`, "\u2028<ü>", "\x00"}))
-	delay := rapid.Map(rapid.Int64Range(0, 400*24*3600*1000), func(ms int64) Delay { return Delay{time.Duration(ms) * time.Millisecond} })
-	rapid.Check(t, func(t *rapid.T) {
-		bucket := rapid.Custom(func(t *rapid.T) Bucket {
+	forRandomValues(func(draw random) {
+		bucket := func() Bucket {
 			return Bucket{
-				Bucket: text.Draw(t, "bucket"), Allowed: rapid.Bool().Draw(t, "allowed"),
-				Limit: rapid.Int().Draw(t, "limit"), Remaining: rapid.Int().Draw(t, "remaining"),
-				RetryAfter: delay.Draw(t, "retry after"), ResetAfter: delay.Draw(t, "reset after"),
-				Debt: rapid.Int().Draw(t, "debt"), Never: rapid.Bool().Draw(t, "never"), Enforced: rapid.Ptr(rapid.Bool(), true).Draw(t, "enforced"),
+				Bucket: draw.text(), Allowed: draw.bool(), Limit: draw.int(), Remaining: draw.int(),
+				RetryAfter: draw.delay(), ResetAfter: draw.delay(),
+				Debt: draw.int(), Never: draw.bool(), Enforced: oneOf(draw, nil, new(false), new(true)),
 			}
-		})
+		}
 		sent := Decision{
-			Allowed: rapid.Bool().Draw(t, "allowed"), Reason: text.Draw(t, "reason"), Status: rapid.Int().Draw(t, "status"),
-			Headers: rapid.MapOfN(text, text, 1, 5).Draw(t, "headers"),
-			Body:    json.RawMessage(rapid.SampledFrom([]string{`{"a":[1,{"b":"}\""}],"c":1e-5}`, `[]`, `"]"`, `7`, `true`}).Draw(t, "body")),
-			Effects: rapid.SliceOfN(text, 1, 3).Draw(t, "effects"), Degraded: rapid.Bool().Draw(t, "degraded"),
-			Buckets: rapid.SliceOfN(bucket, 1, 3).Draw(t, "buckets"), SlowModeLeft: delay.Draw(t, "left"),
-			Taken: rapid.Bool().Draw(t, "taken"), CanBypass: rapid.Bool().Draw(t, "can bypass"), Delay: delay.Draw(t, "delay"),
+			Allowed: draw.bool(), Reason: draw.text(), Status: draw.int(), Headers: draw.textMap(draw.text),
+			Body:    json.RawMessage(oneOf(draw, `{"a":[1,{"b":"}\""}],"c":1e-5}`, `[]`, `"]"`, `7`, `true`)),
+			Effects: several(draw, 3, draw.text), Degraded: draw.bool(),
+			Buckets: several(draw, 3, bucket), SlowModeLeft: draw.delay(),
+			Taken: draw.bool(), CanBypass: draw.bool(), Delay: draw.delay(),
 		}
-		if rapid.Bool().Draw(t, "waits") {
-			sent.NextAllowedAt = new(time.Unix(rapid.Int64Range(0, 1e10).Draw(t, "next"), 0).UTC())
+		if draw.bool() {
+			sent.NextAllowedAt = new(time.Unix(draw.Int64N(1e10), 0).UTC())
 		}
-		if rapid.Bool().Draw(t, "is invalid") {
-			sent.Error = &Problem{Status: 400, Title: text.Draw(t, "title")}
+		if draw.bool() {
+			sent.Error = &Problem{Status: 400, Title: draw.text()}
 		}
-		answer, err := json.MarshalIndent(sent, "", rapid.SampledFrom([]string{"", " ", "\t"}).Draw(t, "indent"))
+		answer, err := json.MarshalIndent(sent, "", oneOf(draw, "", " ", "\t"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -75,9 +70,9 @@ func TestReaderLeavesTheUsualOrderAnywhere(t *testing.T) {
 
 // Objects of strings are read as any other object, also where the shortcut gives up halfway.
 func TestReaderOfStringsMatchesStandardLibrary(t *testing.T) {
-	text := rapid.StringOf(rapid.SampledFrom([]rune(`a:,{}"\ü`)))
-	rapid.Check(t, func(t *rapid.T) {
-		want := rapid.MapOfN(text, text, 1, 4).Draw(t, "headers")
+	forRandomValues(func(draw random) {
+		piece := func() string { return oneOf(draw, "", "a", ":", ",", "{", "}", `"`, `\`, "ü") }
+		want := draw.textMap(func() string { return strings.Join(several(draw, 5, piece), "") })
 		answer, _ := json.Marshal(want)
 		var got map[string]string
 		r := reader{text: answer}
@@ -118,11 +113,8 @@ func FuzzRead(f *testing.F) {
 
 // Weir can decode a request, whatever characters it contains.
 func TestWriterEscapesAnyText(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		sent := Request{
-			Route: rapid.String().Draw(t, "route"), Params: rapid.MapOf(rapid.String(), rapid.String()).Draw(t, "params"),
-			Caller: Caller{Account: rapid.String().Draw(t, "account")},
-		}
+	forRandomValues(func(draw random) {
+		sent := Request{Route: draw.text(), Params: oneOf(draw, nil, draw.textMap(draw.text)), Caller: Caller{Account: draw.text()}}
 		var received struct {
 			Route  string
 			Params map[string]string
@@ -140,6 +132,3 @@ func TestWriterEscapesAnyText(t *testing.T) {
 		}
 	})
 }
-
-// AppendJSON is for the tests of package weir_test.
-var AppendJSON = (*Request).appendJSON

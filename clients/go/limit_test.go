@@ -24,6 +24,14 @@ func serve(h http.Handler, r *http.Request) string {
 
 // Limit adds the headers of an allowed request, and revokes the session before it writes a
 // refusal, byte for byte.
+var noContent = respond(204, "text/plain", "")
+
+func mount(pattern string, h http.Handler) *http.ServeMux {
+	mux := http.NewServeMux()
+	mux.Handle(pattern, h)
+	return mux
+}
+
 func TestLimitAppliesDecision(t *testing.T) {
 	simulate(t, func(t *testing.T, w *world) {
 		var answer, events string
@@ -182,8 +190,7 @@ func TestLimitWithoutDecision(t *testing.T) {
 		same(t, "a problem", get(c.Limit(mux, Options{})), failed)
 		same(t, "log", w.logged(), `ERROR msg="no decision from weir; answering 500" route="GET /a" error="weir: Unauthorized: no such token" remedy="set Config.Token to a token of the role decide"`+"\n")
 		same(t, "by Options.Fail", get(c.Limit(mux, Options{Fail: func(w http.ResponseWriter, _ *http.Request, err error) {
-			var p *Problem
-			if errors.As(err, &p) {
+			if p, ok := errors.AsType[*Problem](err); ok {
 				w.WriteHeader(p.Status)
 			}
 		}})), "401\n")

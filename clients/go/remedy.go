@@ -14,8 +14,9 @@ var (
 )
 
 const (
-	remedyAddress = "put the address of a node's --http listener into Config.Nodes"
-	remedyUpgrade = "upgrade the nodes, which are older than this client"
+	remedyAddress   = "put the address of a node's --http listener into Config.Nodes"
+	remedyUpgrade   = "upgrade the nodes, which are older than this client"
+	remedyNamespace = "end each address in Config.Nodes with /ns/NAME, for a NAME.yaml of the nodes that the token may use"
 )
 
 // remedyFor returns what to do about an error that a mistake in the set-up has caused, or "" for
@@ -31,6 +32,8 @@ func remedyFor(err error) string {
 			return remedyAddress
 		case p.Detail == "unknown member":
 			return remedyUpgrade
+		case p.Field == namespaceField:
+			return remedyNamespace
 		}
 		return ""
 	}

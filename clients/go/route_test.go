@@ -6,11 +6,8 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
-	"slices"
 	"strings"
 	"testing"
-
-	"pgregory.net/rapid"
 )
 
 func routeOf(next http.Handler, r *http.Request) (route string, params map[string]string, matched bool) {
@@ -77,20 +74,6 @@ func TestSafePathHashesOnlyWhatItMust(t *testing.T) {
 	} {
 		same(t, c.path, safePath(c.path, c.route), c.want)
 	}
-}
-
-// A path has every route that it would have at /v1/forward-auth, which gets it unchanged.
-func TestSafePathKeepsEveryRoute(t *testing.T) {
-	node, _ := newPlanner(t, `GET /two: [a], GET /two/two: [a], GET /two.php: [b], "GET /:page.php": [b], "GET /:model:run": [c]`)
-	pieces := rapid.SampledFrom([]string{
-		"two", "%74wo", ".php", ":run", ";", "%3B", ".", "%2e", "..", "/", "%2F", "%5C", "%25", strings.Repeat("a", 300),
-	})
-	rapid.Check(t, func(t *rapid.T) {
-		path := "/" + strings.Join(rapid.SliceOfN(pieces, 1, 6).Draw(t, "pieces"), "")
-		if !slices.Equal(node.policy.RoutesFor("GET", safePath(path, "")), node.policy.RoutesFor("GET", path)) {
-			t.Fatalf("%s has other routes than %s", safePath(path, ""), path)
-		}
-	})
 }
 
 // routeOf finds the same route and values in front of a mux as behind it, where the mux

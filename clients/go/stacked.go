@@ -1,6 +1,7 @@
 package weir
 
 import (
+	"context"
 	"net/http"
 	"slices"
 	"strings"
@@ -14,6 +15,8 @@ type question struct {
 	method, path string // as the limit has seen them; empty if Acquire got none
 
 	recounted atomic.Bool // an inner limit has seen another method
+
+	readAhead *readAhead // readAhead is nil unless the request has waited for a slot with a body of HTTP/2.
 }
 
 // compareWithOuter warns if an outer limit has counted the same request and caller in one of the permit's buckets.
@@ -68,6 +71,30 @@ func commonBucket(outer, inner []Bucket) string {
 		}
 	}
 	return ""
+}
+
+// waitsForOuter reports whether a request would wait in a bucket in which an outer limit holds a slot for it. Such requests
+// could hold all slots, and wait for each other. An answer with a place names no bucket, so this takes a peek.
+func (c *Client) waitsForOuter(ctx context.Context, p *Permit) bool {
+	var held []Bucket
+	for outer := p.outer; outer != nil; outer = outer.outer {
+		if outer.decision.Hold != "" {
+			held = append(held, outer.decision.Buckets...)
+		}
+	}
+	if len(held) == 0 {
+		return false
+	}
+	peek := p.question.request
+	peek.Action = Peek
+	peek.CanWait = false
+	var seen Decision
+	if err := c.decideInto(ctx, &peek, &ask{isTentative: true}, &seen); err != nil {
+		return false
+	}
+	return slices.ContainsFunc(seen.Buckets, func(full Bucket) bool {
+		return !full.Allowed && slices.ContainsFunc(held, func(b Bucket) bool { return b.Bucket == full.Bucket })
+	})
 }
 
 // warnIfOverridden warns if a request was served with a method that no limit has seen. Routers may serve HEAD as GET.

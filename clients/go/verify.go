@@ -30,7 +30,7 @@ func answersPeek(text []byte) bool {
 }
 
 // Verify checks that each of [Config.Nodes] answers, has a trusted certificate, accepts the token
-// and is recent enough. It spends nothing. Call it when the process starts.
+// and the namespace, and is recent enough. It spends nothing. Call it when the process starts.
 //
 // The error names each address that fails. It wraps [ErrSetup] for a mistake, with the remedy, and
 // [ErrAway] for a node that is unavailable. An API that must start during an outage should exit
@@ -60,9 +60,13 @@ func (c *Client) verify(ctx context.Context, n *node) error {
 		return nil
 	}
 	remedy := remedyFor(err)
-	if p, ok := errors.AsType[*Problem](err); ok && p.Status == http.StatusBadRequest {
+	problem, isRejected := errors.AsType[*Problem](err)
+	switch {
+	case isRejected && problem.Status == http.StatusBadRequest:
 		remedy = cmp.Or(remedy, remedyUpgrade)
-	} else if errors.Is(err, errMaybeTLS) && c.speaksTLS(ctx, n) {
+	case isRejected && problem.Status == http.StatusNotFound && n.hasNamespace():
+		remedy += ", or upgrade the nodes if they know no namespaces"
+	case errors.Is(err, errMaybeTLS) && c.speaksTLS(ctx, n):
 		remedy = "this node does use TLS"
 	}
 	if remedy == "" {

@@ -72,7 +72,12 @@ func deadlineOf(header http.Header, arrivedAt time.Time) time.Time {
 	if timeouts == nil {
 		return time.Time{}
 	}
-	return arrivedAt.Add(slices.Min(timeouts)/10*9 - 100*time.Millisecond)
+	return shortlyBefore(arrivedAt, slices.Min(timeouts))
+}
+
+// shortlyBefore returns the instant at which a tenth of a timeout and 100 ms are left.
+func shortlyBefore(start time.Time, timeout time.Duration) time.Time {
+	return start.Add(timeout/10*9 - 100*time.Millisecond)
 }
 
 // parseTimeout reads a timeout in the format of gRPC, such as 250m, or returns 0.

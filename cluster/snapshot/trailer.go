@@ -7,8 +7,8 @@ import (
 
 // Trailer is the data after the words of a snapshot, whose meaning is up to the caller.
 type Trailer struct {
-	Data  []byte // empty if there is none
-	Saved Clock
+	Data  []byte // Data is empty if the snapshot has no trailer.
+	Saved Clock  // Saved is when the snapshot was saved, even if it has no trailer.
 }
 
 // An entry with a negative word has a piece of the trailer instead. The first byte of the word is 128 plus

@@ -10,10 +10,10 @@ import (
 )
 
 const (
-	maxLosses = 3 // races that a transaction may lose before it is refused
-	maxSingly = 3 // groups of a transaction that get a round of their own
+	maxLosses = 3 // maxLosses is how many races a transaction may lose before it is refused.
+	maxSingly = 3 // maxSingly is how many groups of a transaction may get a round of their own.
 
-	// MaxRounds is how many rounds a TakeAll needs at most if it meets no other.
+	// MaxRounds is how many rounds a TakeAll needs at most if it races with no other transaction.
 	MaxRounds = 1 + maxSingly + 1
 )
 
@@ -27,16 +27,16 @@ const (
 type state uint8
 
 const (
-	peeking  state = iota // it holds no units, except those that plenty.go has taken
-	taking                // it fits even if all earlier transactions are taken
-	undoing               // it is refused, and may hold units
-	finished              // its outcomes are final
+	peeking  state = iota // peeking means that the transaction holds no units, except those that sendGuarded has taken.
+	taking                // taking means that the transaction fits even if all earlier ones are taken.
+	undoing               // undoing means that the transaction is refused, and may hold units.
+	finished              // finished means that the transaction's outcomes are final.
 )
 
 // part is the state of a check while takeAll works on its transaction.
 type part struct {
-	taken bool
-	shown Outcome // if the transaction is refused
+	taken bool    // taken is true if the check's group has been taken, and not refunded since.
+	shown Outcome // shown is the outcome to report if the transaction is refused. It comes from a peek or a refused take.
 }
 
 func (g *group) keepParts(action leaky.Action) {
@@ -63,7 +63,7 @@ func (g *group) keepParts(action leaky.Action) {
 // The scarcest may be a caller's own, and the race may be for the second. If its losers took the third at the same
 // time, they could exhaust that for a moment.
 //
-// With plenty of units the first round is enough, see plenty.go.
+// The first round can be enough if all counts are large and less than half full, see plenty.go.
 func (e *Executor) takeAll(ctx context.Context, txns []*Txn, opts Options) {
 	take := Round{Options: opts, Action: leaky.TakeAll}
 	if slices.ContainsFunc(txns, func(t *Txn) bool { return t.groupEnd(0) < len(t.Checks) }) {
@@ -202,7 +202,7 @@ func (e *Executor) undo(ctx context.Context, began time.Time) {
 			continue
 		}
 		for i, o := range t.Outcomes {
-			if t.parts[i].taken && o.Cause == Decided && t.Checks[i].Refundable(o.Result) {
+			if t.parts[i].taken && o.AtHolder() && t.Checks[i].Refundable(o.Result) {
 				e.add(t, i, i+1)
 			}
 		}

@@ -14,8 +14,8 @@ type Counts interface {
 	Apply(action leaky.Action, check *leaky.Check, at int64) leaky.Result
 }
 
-// Apply decides a group, and appends the results of its checks. It is what every store does in the end.
-// If [Exclusive] says so, the caller must keep other groups away from the counts.
+// Apply decides a group, and appends the results of its checks. Every store calls it in the end. If [Exclusive] says so, the
+// caller must keep other groups away from the counts.
 func Apply(action leaky.Action, in Counts, checks []leaky.Check, results []leaky.Result, at int64) []leaky.Result {
 	if action == leaky.TakeAll {
 		return takeGroup(in, checks, results, at)
@@ -78,7 +78,7 @@ func takeGroup(in Counts, checks []leaky.Check, results []leaky.Result, at int64
 	return results
 }
 
-// inOneTurn returns the checks with the longest delay of their peeks for all that wait.
+// inOneTurn gives all checks that wait the same turn, which is after the longest delay of their peeks. It does not change its argument.
 func inOneTurn(checks []leaky.Check, peeks []leaky.Result) []leaky.Check {
 	var delay time.Duration
 	for i := range checks {
@@ -101,7 +101,7 @@ func inOneTurn(checks []leaky.Check, peeks []leaky.Result) []leaky.Check {
 // TableStore is a [Store] on one table, for one goroutine and without a cluster.
 type TableStore struct {
 	*shard.Table
-	Now int64 // the instant of its decisions
+	Now int64 // Now is the instant at which the store decides.
 
 	nearLimit NearLimit
 	results   []leaky.Result

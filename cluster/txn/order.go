@@ -12,8 +12,8 @@ import (
 
 // claim is what the earlier transactions of a round may still take from one count. Both fields are weights.
 type claim struct {
-	taken int64
-	room  int64 // the least that any of them has found left. They can have different limits
+	taken int64 // taken is the sum of what these transactions may take. It is 0 if none of them claims the count.
+	room  int64 // room is the least that any of them has found left. They can have different limits.
 }
 
 // weight returns how much of a count so many units take. In a count that drains, that depends on the check's limit.
@@ -38,8 +38,8 @@ func (c claim) fits() bool { return c.taken <= c.room }
 
 // penaltyUse is what the earlier transactions of a round may still do with a key that has block_for.
 type penaltyUse struct {
-	passes bool // one may get past its penalty, so the penalty must not start yet
-	starts bool // one may start its penalty, so no later one must get past
+	passes bool // passes is true if one of them may get past the penalty, so the penalty must not start yet.
+	starts bool // starts is true if one of them may start the penalty, so no later one must get past.
 }
 
 // reserve keeps later transactions from taking these checks' counts in this round.

@@ -11,7 +11,8 @@ import (
 type Outcome struct {
 	leaky.Result
 	Cause  Cause
-	Excess int64 // units of a period or slots beyond the limit; Remaining is then 0, never negative
+	Leads  bool  // Leads is true if the check is among the [Txn].Leading checks of its transaction.
+	Excess int64 // Excess is how many units of a period, or slots, are used beyond the limit. Remaining is then 0, never negative.
 
 	withheld withheld
 }
@@ -25,7 +26,7 @@ const (
 	NotReached   Cause = iota // an earlier check refused, so there is no result
 	Unreachable               // no node decided; the result follows from the options
 	Full                      // the node has no room for the count, and no estimate
-	Estimated                 // the holder has decided by an estimate, which may be too high, and which no refund lowers
+	Estimated                 // the holder has decided by an estimate, which may be too high
 	DecidedAlone              // no holder answered, so this node decided
 	Decided                   // the holder decided
 )
@@ -38,6 +39,9 @@ func (o *Outcome) Answered() bool { return o.Cause >= Full }
 
 // Computed reports whether the result is that of a bucket, exact or not.
 func (o *Outcome) Computed() bool { return o.Cause >= Estimated }
+
+// AtHolder reports whether the holder has counted the check, exactly or by an estimate, so that a refund finds the units of a take.
+func (o *Outcome) AtHolder() bool { return o.Cause == Decided || o.Remedy == leaky.Stored }
 
 // Stated returns the result, with [UnknownWait] in a refusal that no bucket has computed.
 func (o *Outcome) Stated() leaky.Result {
@@ -72,9 +76,10 @@ func (t *Txn) Taken() bool {
 		return false
 	}
 	for i := range t.Outcomes {
-		cause := t.Outcomes[i].Cause
-		lostNothing := t.Outcomes[i].NoRoom && t.Checks[i].Cost == 0
-		if cause != Decided && !lostNothing {
+		o := &t.Outcomes[i]
+		hasNoUnits := t.Checks[i].Cost == 0 || o.ShadowRefused
+		lostNothing := o.NoRoom && hasNoUnits
+		if !o.AtHolder() && !lostNothing {
 			return false
 		}
 	}
@@ -96,6 +101,7 @@ func (g *group) keep(reply *Reply, round *Round) {
 			}
 			if o.NoRoom {
 				t.Degraded = true
+				o.Remedy = o.Remedy.If(!reply.Unreached) // a refund goes to the holder, but these units are on this node
 				round.withoutRoom(&t.Checks[g.from+i], o)
 			} else if reply.Unreached {
 				o.Cause = DecidedAlone
@@ -119,8 +125,10 @@ func (r *Round) withoutRoom(c *leaky.Check, o *Outcome) {
 	switch {
 	case r.OnFull == shard.Refuse:
 		o.Allowed = o.Allowed && !(r.Action == leaky.Charge && r.ChargesRefuse)
-	case r.OnFull == shard.Admit, c.IsBill():
-	case !refuses, o.RetryAfter > 0:
+	case r.OnFull == shard.Admit:
+	case refuses && o.RetryAfter > 0: // even a bill can meet this, because a holder of release 0.22 takes no window for one
+		o.Cause = Estimated
+	case !refuses && !c.Bill:
 		o.Cause = Estimated
 	}
 }

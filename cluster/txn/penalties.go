@@ -8,8 +8,8 @@ import (
 
 // withheld is the difference between a penalized count as callers see it, and as it is stored.
 type withheld struct {
-	units int64         // that remain in the count
-	time  time.Duration // from when it is empty to the end of the penalty
+	units int64         // units is what remains in the count, although callers see 0.
+	time  time.Duration // time is how long the penalty lasts after the count is empty.
 }
 
 // withhold makes the outcome of a check with a penalty say that nothing remains until the caller may come back.

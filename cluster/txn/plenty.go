@@ -8,20 +8,22 @@ import (
 	"weir/leaky"
 )
 
-// Callers race only for the last units of a count. So while counts are less than half full, takeAll
-// takes them in its first round. The holder makes sure of that: each check comes with a guard, a peek
-// for half the limit, and a group with a refused guard is only peeked at.
+// Callers race only for the last units of a count. So while a count has plenty of units, which means that it is less than half
+// full, takeAll takes it in its first round. The holder makes sure of that: each check comes with a guard, a peek for half the
+// limit, and a group with a refused guard is only peeked at.
 //
 // This saves three nodes 7 to 13 % of their CPU time for the route of bench/compare/team.yaml in mode all. Builds with and
 // without it got the same calls at the same time on a busy machine, where equal builds differed by 1 to 6 %.
 
 const (
-	minPlenty  = 100 // requests that an empty count admits; a burst could fill a smaller one within a round trip
-	maxGuarded = 16  // checks of a transaction
+	// minPlenty is how many requests an empty count must admit to get a guard. A burst could fill a smaller one within a round trip.
+	minPlenty = 100
+	// maxGuarded is the most checks that a transaction with guards may have.
+	maxGuarded = 16
 )
 
-// NearLimit remembers counts that were lately more than half full, so that callers near their limit do not
-// cause a refund with each request. It may forget any. It is safe for concurrent use.
+// NearLimit remembers counts that were lately more than half full, so that callers near their limit do not cause a refund with
+// each request. It may forget any count. It is safe for concurrent use.
 type NearLimit [1 << 14]atomic.Uint64
 
 func (s *NearLimit) slot(c *leaky.Check) *atomic.Uint64 { return &s[c.Fingerprint>>1%uint64(len(s))] }

@@ -7,18 +7,19 @@ import (
 	"weir/leaky"
 )
 
-// Executor runs transactions on a store. Its memory serves one call after another.
+// Executor runs transactions on a store. It reuses its memory, so calls of Run must not overlap.
 type Executor struct {
 	store  Store
-	groups []group         // of the next round
-	checks [][]leaky.Check // of these groups
+	groups []group         // groups has the groups of the next round.
+	checks [][]leaky.Check // checks has the checks of each of these groups, as the store gets them.
 
-	// What the earlier transactions of a round may still do, by fingerprint. See order.go.
+	// claims and penalties say what the earlier transactions of a round may still do, by fingerprint. order.go uses them to
+	// keep the order of the transactions.
 	claims    map[uint64]claim
 	penalties map[uint64]penaltyUse
 
-	open    []*Txn        // that takeAll has not finished
-	guarded []leaky.Check // see sendGuarded
+	open    []*Txn        // open has the transactions that takeAll has not finished.
+	guarded []leaky.Check // guarded is the buffer in which sendGuarded puts guards in front of the checks.
 }
 
 // group is a range of a transaction's checks.
@@ -37,13 +38,15 @@ func NewExecutor(store Store) *Executor {
 func (e *Executor) Run(ctx context.Context, txns []*Txn, opts Options) {
 	for len(txns) > 0 {
 		first, n := txns[0], 0 // a round has one action
-		for ; n < len(txns) && txns[n].Action == first.Action && txns[n].Each == first.Each; n++ {
+		for ; n < len(txns) && txns[n].runsLike(first); n++ {
 			t := txns[n]
 			t.Outcomes = slices.Grow(t.Outcomes[:0], len(t.Checks))[:len(t.Checks)]
 			clear(t.Outcomes)
 			t.Degraded, t.refused, t.losses, t.next, t.parts = false, false, 0, 0, t.parts[:0]
 		}
 		switch {
+		case first.Leading > 0:
+			e.takeLeadingFirst(ctx, txns[:n], opts)
 		case first.Action == leaky.TakeAll:
 			e.takeAll(ctx, txns[:n], opts)
 		case first.Action == leaky.Take && !first.Each:
@@ -52,11 +55,16 @@ func (e *Executor) Run(ctx context.Context, txns []*Txn, opts Options) {
 			e.addAll(txns[:n])
 			e.send(ctx, Round{Options: opts, Action: first.Action})
 		}
-		if first.Action.Takes() {
+		if first.Action.Takes() && first.Leading == 0 {
 			e.releaseRefused(ctx, txns[:n], opts)
 		}
 		txns = txns[n:]
 	}
+}
+
+// runsLike reports whether two transactions can share their rounds.
+func (t *Txn) runsLike(other *Txn) bool {
+	return t.Action == other.Action && t.Each == other.Each && (t.Leading > 0) == (other.Leading > 0)
 }
 
 // takeInOrder takes one group of each transaction in each round. A group waits while an earlier

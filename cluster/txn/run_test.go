@@ -31,7 +31,7 @@ const (
 )
 
 func newStore() *testStore {
-	return &testStore{TableStore: TableStore{Table: shard.NewTable(shard.NewRoom(0))}, before: func(int) {}}
+	return &testStore{Table: shard.NewTable(shard.NewRoom(0)), before: func(int) {}}
 }
 
 func (s *testStore) Decide(_ context.Context, groups [][]leaky.Check, round Round) []Reply {

@@ -47,6 +47,9 @@ func (e *Executor) releaseRefused(ctx context.Context, txns []*Txn, opts Options
 // failure, undo frees the slots of a TakeAll, and the store those of a group that it refuses.
 func (t *Txn) mayOccupy(i int) bool {
 	o := &t.Outcomes[i]
+	if t.Checks[i].Queuing.KeepsPlace { // it takes nothing, and a release would end its place
+		return false
+	}
 	if t.Degraded {
 		return o.Cause == Unreachable || o.Allowed
 	}

@@ -26,25 +26,28 @@ import (
 // transaction keeps none of its [leaky.Slots].
 type Txn struct {
 	Checks []leaky.Check
-	Action leaky.Action
-	Each   bool // with Take: take each check for itself
+	// Leading is the number of checks at the start of a TakeAll that are taken in order. They stay spent if a later one refuses.
+	Leading int
+	Action  leaky.Action
+	Each    bool // Each makes every check a group of its own, so that a Take goes on after a refusal.
 
-	// Set by [Executor.Run].
-	Degraded bool      // a failure may have made the outcomes less exact
-	Outcomes []Outcome // of each check
+	// [Executor.Run] sets the fields below.
+	Degraded bool      // Degraded is true if a failure may have made the outcomes less exact.
+	Outcomes []Outcome // Outcomes has the outcome of each check.
 
-	refused bool
-	state   state  // in a TakeAll of several groups
-	losses  uint8  // races that a TakeAll has lost
-	parts   []part // of each check, in a TakeAll of several groups
-	next    int    // first check of the next group to take
+	refused bool   // refused is true if a check has refused. A TakeAll that begins again clears it.
+	state   state  // state is the progress of a TakeAll of several groups.
+	losses  uint8  // losses is the number of races that a TakeAll has lost.
+	parts   []part // parts has the state of each check. It is empty unless the batch has a TakeAll of several groups.
+	next    int    // next is the index of the first check that takeInOrder has not sent yet.
 }
 
 // Store decides groups of checks. It serves one call of Decide after another.
 type Store interface {
 	// Decide returns a reply for each group, valid until the next call. The checks of a group share a partition.
 	Decide(ctx context.Context, groups [][]leaky.Check, round Round) []Reply
-	NearLimit() *NearLimit // shared by the executors of a node
+	// NearLimit returns the set that all executors of a node share.
+	NearLimit() *NearLimit
 
 	// Lacks reports whether the store can tell at once that the partition has none of these counts. That is
 	// far cheaper than peeks. It is safe for concurrent use.
@@ -54,9 +57,9 @@ type Store interface {
 // Round says how a store decides groups.
 type Round struct {
 	Options
-	Action leaky.Action // for every group; [leaky.TakeAll] takes a group as a whole or not at all
-	Cached bool         // the store may repeat the holder's recent refusal of a group's first check, in a Take only
-	Undoes bool         // the round refunds parts of refused transactions
+	Action leaky.Action // Action applies to every group. [leaky.TakeAll] takes a group as a whole or not at all.
+	Cached bool         // Cached allows the store to repeat the holder's recent refusal of a group's first check, in a Take only.
+	Undoes bool         // Undoes is true if the round gives back what refused transactions have taken.
 }
 
 // Reply is the answer of a store about one group.

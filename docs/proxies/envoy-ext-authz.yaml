@@ -103,6 +103,7 @@ static_resources:
                       http_service:
                         # A flood delays Envoy itself, so the timeouts are long.
                         server_uri: {uri: weir, cluster: weir, timeout: 5s}
+                        # If the nodes serve several applications, put the namespace before the path: /ns/shop/v1/forward-auth
                         path_prefix: /v1/forward-auth
                         retry_policy:
                           retry_on: connect-failure,reset,gateway-error

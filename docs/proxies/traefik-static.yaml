@@ -12,6 +12,7 @@ entryPoints:
       middlewares: [weir@file] # runs before the middlewares of each router
     # If there is a load balancer in front of Traefik, list its addresses here, and set
     # trusted_hops in weir's policy and depth in traefik.yaml: see ../addresses.md.
+    # A limit by host then needs the optional line of weir-clean, too.
     # forwardedHeaders: {trustedIPs: [10.0.0.0/8]}
   weir: # only for Traefik itself: keep it on loopback
     address: 127.0.0.1:8001

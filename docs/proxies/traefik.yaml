@@ -9,7 +9,7 @@ http:
     # forwardAuth has one address, no retries and a timeout of 30 s. So it calls this router.
     weir:
       entryPoints: [weir]
-      rule: Path(`/v1/forward-auth`)
+      rule: PathRegexp(`^(/ns/[^/]+)?/v1/forward-auth$`)
       priority: 1000000000 # no router of a site may answer in weir's place
       observability: {accessLogs: false, metrics: false}
       middlewares:
@@ -35,14 +35,19 @@ http:
       inFlightReq: {amount: 2048, sourceCriterion: {requestHeaderName: X-Forwarded-Uri}}
     weir-clean: # a load balancer passes these on as the client has forged them
       headers:
-        customRequestHeaders: {X-Forwarded-Uri: "", X-Forwarded-Method: ""}
+        customRequestHeaders:
+          X-Forwarded-Uri: ""
+          X-Forwarded-Method: ""
+          # For a limit by host behind a load balancer. Your API then finds the host only in Host:
+          # X-Forwarded-Host: ""
     weir-ask:
-      forwardAuth:
+      forwardAuth: &ask
+        # If the nodes serve several applications, put the namespace before the path: /ns/shop/v1/forward-auth
         address: https://127.0.0.1:8001/v1/forward-auth?unready=502
         tls: {insecureSkipVerify: true} # Traefik's own certificate, on loopback
         trustForwardHeader: true
         maxResponseBodySize: 1048576
-        # weir gets only these headers of the client. Traefik sets X-Forwarded-For, -Method and -Uri.
+        # weir gets only these headers of the client. Traefik sets X-Forwarded-For, -Host, -Method and -Uri.
         authRequestHeaders: [Accept-Language]
     weir-token:
       headers:

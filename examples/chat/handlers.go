@@ -16,8 +16,7 @@ import (
 // If you set it back, the earlier waits apply again. reset ends the wait of one account, never those of a whole channel.
 //
 // The policy refuses a caller with neither account nor address even on routes that count nothing, and a peek reports
-// the first bucket that refuses, as a take does. Both hold for any policy that revokes sessions and has keyed_by:
-// email.
+// the first bucket that refuses, as a take does. Both hold for any policy that has global and keyed_by: email.
 //
 // It differs from the published API in these ways:
 //

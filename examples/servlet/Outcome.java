@@ -2,6 +2,8 @@ package example;
 
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
+import java.util.Arrays;
+import java.util.List;
 
 /**
  * Finds the status by which a request is refunded. A visitor who leaves causes an IOException, and must pay. But a database that is
@@ -9,6 +11,12 @@ import java.io.IOException;
  */
 record Outcome(Upload upload, HttpServletResponse response) {
   static final int ABORTED = 0; // no bucket lists this status
+
+  /** A container throws these when the handler reads a malformed query or form, and answers them with a 4xx of its own choice. */
+  private static final List<String> BAD_REQUESTS = List.of(
+      "org.eclipse.jetty.http.HttpException",
+      "org.apache.tomcat.util.http.InvalidParameterException",
+      "io.undertow.util.BadRequestException");
 
   /** Returns the status after the handler has returned. It may have caught the failure of an upload, and answered with a 500. */
   int afterReturn() {
@@ -26,6 +34,9 @@ record Outcome(Upload upload, HttpServletResponse response) {
     }
     if (hasCause(failure, "org.springframework.security.access.AccessDeniedException")) {
       return HttpServletResponse.SC_FORBIDDEN;
+    }
+    if (BAD_REQUESTS.stream().anyMatch(className -> hasCause(failure, className))) {
+      return ABORTED;
     }
     return unlessUploadIsBroken(HttpServletResponse.SC_INTERNAL_SERVER_ERROR);
   }
@@ -59,12 +70,19 @@ record Outcome(Upload upload, HttpServletResponse response) {
   /** Compares names, so that the filter compiles without Spring. */
   private static boolean hasCause(Throwable failure, String className) {
     for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
-      for (Class<?> type = cause.getClass(); type != null; type = type.getSuperclass()) {
-        if (type.getName().equals(className)) {
-          return true;
-        }
+      if (isSubtype(cause.getClass(), className)) {
+        return true;
       }
     }
     return false;
+  }
+
+  private static boolean isSubtype(Class<?> type, String className) {
+    if (type == null) {
+      return false;
+    }
+    return type.getName().equals(className)
+        || isSubtype(type.getSuperclass(), className)
+        || Arrays.stream(type.getInterfaces()).anyMatch(implemented -> isSubtype(implemented, className));
   }
 }

@@ -23,8 +23,9 @@ import java.util.concurrent.ScheduledThreadPoolExecutor;
  * node answers. Refunds and releases still wait for an answer.
  *
  * <p>Refunds: An exception that reaches the filter counts as a 500, also if your database or another server is down. Spring Security's
- * AuthenticationException counts as a 401, and its AccessDeniedException as a 403. A 5xx refunds nothing if the visitor has cut its
- * upload off. The filter does not measure a Grpc-Timeout or Connect-Timeout-Ms, but treats that deadline as expired.
+ * AuthenticationException counts as a 401, and its AccessDeniedException as a 403. Nothing is refunded for the container's exception about
+ * a malformed query or form, or for a 5xx if the visitor has cut its upload off.
+ * The filter does not measure a Grpc-Timeout or Connect-Timeout-Ms, but treats that deadline as expired.
  *
  * <p>Slots: If a request holds a slot or may be refunded, the filter removes the handler's Content-Length, so that the response cannot
  * end before weir has answered. An asynchronous request gives up its slot when it times out, so stop its work then.
@@ -40,6 +41,7 @@ public final class WeirFilter extends HttpFilter {
   private final ScheduledThreadPoolExecutor renewals = new ScheduledThreadPoolExecutor(4);
 
   /**
+   * @param nodes the nodes' URLs; to ask in a namespace, end each with its prefix, such as /ns/shop
    * @param token a token of role decide, or null if the nodes have no --tokens-file
    * @param timeoutMillis how long to wait for each node
    * @param failOpen whether requests pass while no node answers; otherwise they get a 503

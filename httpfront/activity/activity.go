@@ -28,59 +28,65 @@ func stepOf(t time.Time) int64 { return t.UnixNano() / int64(Step) }
 
 // Config configures a recorder.
 type Config struct {
-	Name    string                     // of the node
-	Now     func() time.Time           // wall clock
-	Refused func() map[string]uint64   // refusals by bucket since the start of the node
-	Shadow  func() map[string]uint64   // the same for refusals that shadow mode has left out; may be nil
-	Dropped func() uint64              // takes dropped since the start of the node; may be nil
-	Account func(caller uint64) string // of a caller that was just refused, or ""; may be nil
+	Name    string                     // Name is the name of the node.
+	Now     func() time.Time           // Now is the wall clock.
+	Refused func() map[string]uint64   // Refused returns the refusals by bucket since the start of the node.
+	Shadow  func() map[string]uint64   // Shadow is like Refused for the refusals that shadow mode has left out. It may be nil.
+	Dropped func() uint64              // Dropped returns the takes dropped since the start of the node. It may be nil.
+	Account func(caller uint64) string // Account returns the account of a caller that was just refused, or "". It may be nil.
 
-	// Since the start of the node. Both may be nil together.
+	// Rejected returns the invalid requests since the start of the node, and Decided the decisions by bucket.
+	// Both may be nil together.
 	Rejected func() []Rejection
-	Decided  func() map[string]uint64 // by bucket
+	Decided  func() map[string]uint64
 }
 
 // Recorder holds the history of its own node, and copies of the others. It is safe for
 // concurrent use.
 type Recorder struct {
-	Calls Durations // of calls for decisions
+	Calls Durations // Calls has the durations of all calls for decisions since the start.
 
 	config   Config
-	allowed  atomic.Uint64 // since the start
-	refused  atomic.Uint64 // since the start
-	degraded atomic.Uint64
-	draw     atomic.Uint64 // chooses the requests of the sample
-	sampled  atomic.Uint64
+	started  time.Time
+	allowed  atomic.Uint64 // allowed counts the allowed decisions since the start.
+	refused  atomic.Uint64 // refused counts the refusals since the start.
+	degraded atomic.Uint64 // degraded counts the degraded decisions since the last update.
+	draw     atomic.Uint64 // draw numbers the requests for routes, so that isSampled can choose among them.
+	sampled  atomic.Uint64 // sampled counts the requests in sample.
 	sample   sample
-	callers  callers
-	keys     callers
-	unlisted callers
+	callers  callers // callers counts the refusals since the last update by caller.
+	keys     callers // keys counts them by the params of the bucket's key.
+	unlisted callers // unlisted counts the requests since the last update for routes that the policy does not list.
 	seed     maphash.Seed
 
-	shadowCallers, shadowKeys, skipped callers // see shadow.go
+	// shadowCallers and shadowKeys are like callers and keys, for the refusals that shadow mode has left out. skipped counts the requests
+	// that lacked a field for a bucket in shadow mode.
+	shadowCallers, shadowKeys, skipped callers
 
+	// mu protects all fields below. Some keep a total of the last update, which Update subtracts to get the growth in a step.
 	mu      sync.Mutex
-	calls   [len(bounds) + 1]uint64 // at the last update
-	buckets map[string]uint64       // refusals at the last update
-	shadow  map[string]uint64       // the same in shadow mode
-	dropped uint64                  // takes at the last update
-	current int64                   // step of the last update
-	since   int64                   // first step for which this node has the histories of all; see earlier.go
-	own     history
-	peers   map[string]*peer
+	calls   [len(bounds) + 1]uint64 // calls has the counts of Calls at the last update.
+	buckets map[string]uint64       // buckets has the result of Config.Refused at the last update.
+	shadow  map[string]uint64       // shadow has the result of Config.Shadow at the last update.
+	dropped uint64                  // dropped is the result of Config.Dropped at the last update.
+	current int64                   // current is the number of the step of the last update.
+	// since is the first step for which this node has the histories of all nodes. After a start, their replies lower it.
+	since int64
+	own   history
+	peers map[string]*peer // peers has the copies of the other nodes' histories, by name.
 
-	lastAllowed, lastRefused uint64 // requests at the last update; mu protects them
+	lastAllowed, lastRefused uint64 // lastAllowed and lastRefused are allowed and refused at the last update.
 
-	// See rejections.go. mu protects them too.
-	rejected, served map[string]uint64 // at the last update
-	watched          map[string]bool   // buckets
+	rejected, served map[string]uint64 // rejected and served have the totals of Config.Rejected and Config.Decided at the last update.
+	// watched has the buckets for which some node has rejected requests. Steps always keep their decisions.
+	watched map[string]bool
 }
 
 // New returns a recorder with an empty history.
 func New(config Config) *Recorder {
 	now := stepOf(config.Now())
 	return &Recorder{
-		config: config, seed: maphash.MakeSeed(), current: now, since: now,
+		config: config, started: config.Now().UTC(), seed: maphash.MakeSeed(), current: now, since: now,
 		peers: make(map[string]*peer), watched: make(map[string]bool),
 	}
 }

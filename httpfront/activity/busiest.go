@@ -3,7 +3,7 @@ package activity
 import (
 	"hash/maphash"
 	"maps"
-	"math"
+	"math/bits"
 	"net/netip"
 	"strings"
 
@@ -14,8 +14,10 @@ import (
 // sampleEvery is the number of requests for which a sampled one stands.
 const sampleEvery = 64
 
-// minSamples is how often a listed sender was sampled at least. Among many quiet ones, chance picks some once or twice.
-const minSamples = 3
+// minSamples returns how often a listed sender must be in a sample of so many requests. A larger sample can come from more
+// quiet senders, and chance then picks one of them more often. The bound is twice the sample's binary logarithm: 4 of 7
+// sampled requests, 18 of 1,000, and 38 of a million.
+func minSamples(samples uint64) uint64 { return 2 * uint64(max(2, bits.Len64(samples)-1)) }
 
 // Busiest lists who makes the most requests for routes, whether they are refused or not. Its numbers are estimates.
 type Busiest struct {
@@ -24,6 +26,9 @@ type Busiest struct {
 	Callers  []Sender `json:"callers"`
 	Networks []Sender `json:"networks"`
 	Missing  []string `json:"missing"` // members whose requests may be missing
+
+	// Unexamined estimates the decisions that the sample leaves out, such as checks. It is 0 if they are too few to tell.
+	Unexamined uint64 `json:"unexamined,omitzero"`
 }
 
 // Sender has the requests of a caller or a network.
@@ -36,18 +41,23 @@ type Sender struct {
 
 // sample counts the sampled requests since the last update.
 type sample struct {
-	accounts, addresses callers
-	networks, anonymous callers // all requests, and those without an account
+	accounts, addresses callers // accounts counts the callers with an account, and addresses those without one.
+	networks, anonymous callers // networks counts all requests by network, and anonymous those without an account.
 }
 
 // RecordCaller counts a request for a route. It ignores the caller 0, and keeps the account only with showAccount.
 func (r *Recorder) RecordCaller(caller uint64, from *policy.Caller, showAccount bool) {
-	// Multiples of the golden ratio are spread evenly, but have no period. Every 64th request would always
-	// be that of the same caller if two take turns.
-	const golden = 0x9e3779b97f4a7c15
-	if r.draw.Add(golden) <= math.MaxUint64/sampleEvery && caller != 0 {
+	if isSampled(r.draw.Add(1)-1) && caller != 0 {
 		r.addSample(caller, from, showAccount)
 	}
+}
+
+// isSampled reports whether the sample has the request with a number. It has one of each block of sampleEvery requests.
+// The place in the block follows no linear pattern, or the sample would favour some of the callers that take turns.
+func isSampled(number uint64) bool {
+	const golden = 0x9e3779b97f4a7c15
+	block := number/sampleEvery + 1
+	return number%sampleEvery == (block*block*golden>>48)%sampleEvery
 }
 
 func (r *Recorder) addSample(caller uint64, from *policy.Caller, showAccount bool) {
@@ -101,13 +111,20 @@ func (r *Recorder) AddBusiest(t *Top, others []string) {
 	defer r.mu.Unlock()
 	b := &Busiest{Sample: sampleEvery}
 	var callers, networks, anonymous counts
+	var decided uint64
 	for s := range r.steps {
+		decided += s.Allowed + s.Refused
 		b.Requests += s.Sampled
 		callers.addAll(s.Busy)
 		networks.addAll(s.Networks)
 		anonymous.addAll(s.Anonymous)
 	}
-	isChance := func(_ string, n uint64) bool { return n < minSamples*sampleEvery }
+	// A node's estimate of its requests is off by less than a block at each end of the history.
+	if tolerance := uint64(2 * sampleEvery * len(r.histories())); decided > b.Requests+tolerance {
+		b.Unexamined = decided - b.Requests
+	}
+	least := minSamples(b.Requests/sampleEvery) * sampleEvery
+	isChance := func(_ string, n uint64) bool { return n < least }
 	maps.DeleteFunc(callers, isChance)
 	maps.DeleteFunc(networks, isChance)
 	for _, hash := range callers.ranked(20) {

@@ -19,10 +19,10 @@ const (
 // count and continues from that count. So the next new caller replaces another one, and
 // callers with many refusals stay.
 type callerSet struct {
-	hashes [callerWays]atomic.Uint64 // 0: free
+	hashes [callerWays]atomic.Uint64 // hashes identifies the caller in each place. 0 marks a free place.
 	counts [callerWays]atomic.Uint64
-	mu     sync.Mutex         // held to change hashes
-	start  [callerWays]uint64 // count with which each caller began
+	mu     sync.Mutex         // mu is held to change hashes, and protects the fields below.
+	start  [callerWays]uint64 // start has the count that each caller inherited, which drain subtracts.
 	names  [callerWays][]byte
 }
 

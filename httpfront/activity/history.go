@@ -11,30 +11,32 @@ type step struct {
 	Allowed  uint64   `json:"allowed,omitzero"`
 	Refused  uint64   `json:"refused,omitzero"`
 	Degraded uint64   `json:"degraded,omitzero"`
-	Calls    []uint64 `json:"calls,omitempty"`    // by duration, see [Durations]
-	Buckets  counts   `json:"buckets,omitempty"`  // refusals
-	Shadow   counts   `json:"shadow,omitempty"`   // refusals that shadow mode has left out, by bucket
-	Callers  counts   `json:"callers,omitempty"`  // refusals, by hash
-	Keys     counts   `json:"keys,omitempty"`     // refusals, by params
-	Unlisted counts   `json:"unlisted,omitempty"` // requests, by route
+	Calls    []uint64 `json:"calls,omitempty"`    // Calls counts the calls by duration, as [Durations] does.
+	Buckets  counts   `json:"buckets,omitempty"`  // Buckets counts the refusals by bucket.
+	Shadow   counts   `json:"shadow,omitempty"`   // Shadow counts the refusals that shadow mode has left out, by bucket.
+	Callers  counts   `json:"callers,omitempty"`  // Callers counts the refusals by the caller's hash.
+	Keys     counts   `json:"keys,omitempty"`     // Keys counts the refusals by params.
+	Unlisted counts   `json:"unlisted,omitempty"` // Unlisted counts the requests by route, for routes that the policy does not list.
 
-	ShadowCallers counts `json:"shadow_callers,omitempty"` // like Shadow, by hash
-	ShadowKeys    counts `json:"shadow_keys,omitempty"`    // like Shadow, by params
-	Skipped       counts `json:"skipped,omitempty"`        // requests, by the missing field and the bucket
+	ShadowCallers counts `json:"shadow_callers,omitempty"` // ShadowCallers is like Shadow, by the caller's hash.
+	ShadowKeys    counts `json:"shadow_keys,omitempty"`    // ShadowKeys is like Shadow, by params.
+	// Skipped counts the requests that buckets in shadow mode have skipped, by the missing field and the bucket.
+	Skipped counts `json:"skipped,omitempty"`
 
-	Rejected counts `json:"rejected,omitempty"` // invalid requests, like Skipped
-	Served   counts `json:"served,omitempty"`   // decisions, by the buckets that have ever had those
+	Rejected counts `json:"rejected,omitempty"` // Rejected counts invalid requests, by the missing field and the bucket.
+	// Served counts the decisions of the busiest buckets, and of those that have ever rejected requests.
+	Served counts `json:"served,omitempty"`
 
-	Dropped uint64 `json:"dropped,omitzero"` // takes
+	Dropped uint64 `json:"dropped,omitzero"` // Dropped counts the takes that were dropped because their callers had left.
 
-	// Requests, as estimated from the sample.
+	// The following fields count requests, as estimated from the sample.
 	Sampled   uint64 `json:"sampled,omitzero"`
-	Busy      counts `json:"busy,omitempty"` // by hash
+	Busy      counts `json:"busy,omitempty"` // Busy counts by the caller's hash.
 	Networks  counts `json:"networks,omitempty"`
-	Anonymous counts `json:"anonymous,omitempty"` // like Networks, without an account
+	Anonymous counts `json:"anonymous,omitempty"` // Anonymous is like Networks, for requests without an account.
 
-	Accounts  names `json:"accounts,omitempty"`  // of Callers, ShadowCallers and Busy
-	Addresses names `json:"addresses,omitempty"` // of Busy
+	Accounts  names `json:"accounts,omitempty"`  // Accounts has the accounts of the hashes in Callers, ShadowCallers and Busy.
+	Addresses names `json:"addresses,omitempty"` // Addresses has the addresses of the hashes in Busy.
 }
 
 // perStep is the number of buckets, and of callers, that a finished step keeps.

@@ -10,7 +10,7 @@ import (
 type CallerRef struct {
 	Caller *policy.Caller `json:"caller"`
 	Hash   string         `json:"caller_hash"`
-	Params policy.Params  `json:"params"` // instead of a caller
+	Params policy.Params  `json:"params"` // Params names a param's value instead of a caller.
 }
 
 // BlockRequest is the request of POST /v1/block.
@@ -24,13 +24,13 @@ type BlockRequest struct {
 // Block describes a block.
 type Block struct {
 	Caller     string    `json:"caller_hash"`
-	RetryAfter float64   `json:"retry_after"` // seconds
+	RetryAfter float64   `json:"retry_after"` // RetryAfter is the seconds until the block ends.
 	EndsAt     time.Time `json:"ends_at"`
 	Reason     string    `json:"reason"`
-	By         string    `json:"by"`                // the operator; empty if that is not recorded
-	Verified   bool      `json:"verified,omitzero"` // By is the name of a token
+	By         string    `json:"by"`                // By names the operator. It is empty if that is not recorded.
+	Verified   bool      `json:"verified,omitzero"` // Verified says that By is the name of a token.
 
-	Params policy.Params `json:"params,omitzero"` // if the block is about a param's value
+	Params policy.Params `json:"params,omitzero"` // Params is set if the block is about a param's value.
 }
 
 // Blocked is the answer of POST /v1/block.

@@ -12,9 +12,9 @@ type PurgeRequest struct {
 type Purged struct {
 	Counters  *int   `json:"counters"`
 	DryRun    bool   `json:"dry_run"`
-	Unreached int    `json:"unreached"` // living members that may still have some
+	Unreached int    `json:"unreached"` // Unreached counts the living members that may still have such counters.
 	Names     int    `json:"names,omitzero"`
-	NamesKept string `json:"names_kept,omitzero"` // why it removes no names
+	NamesKept string `json:"names_kept,omitzero"` // NamesKept says why the purge removes no names.
 }
 
 func (p *Purged) IsComplete() bool { return p.Counters != nil }
@@ -22,8 +22,10 @@ func (p *Purged) IsComplete() bool { return p.Counters != nil }
 // Dismissed is the answer of POST /v1/dismiss.
 type Dismissed struct {
 	Partitions *int `json:"partitions"`
-	Unreached  int  `json:"unreached"` // living members that may still report some
+	Unreached  int  `json:"unreached"` // Unreached counts the living members that may still report a loss.
 	Gaps       int  `json:"gaps,omitzero"`
+
+	ReplacedQuotas int `json:"replaced_quotas,omitzero"`
 }
 
 func (d *Dismissed) IsComplete() bool { return d.Partitions != nil }
@@ -36,7 +38,7 @@ type ForgetRequest struct {
 // Forgotten is the answer of POST /v1/forget.
 type Forgotten struct {
 	Member    string `json:"member"`
-	Unreached int    `json:"unreached"` // living members that may still list it
+	Unreached int    `json:"unreached"` // Unreached counts the living members that may still list Member.
 }
 
 func (f *Forgotten) IsComplete() bool { return f.Member != "" }
@@ -44,7 +46,7 @@ func (f *Forgotten) IsComplete() bool { return f.Member != "" }
 // Top is the answer of GET /v1/top.
 type Top struct {
 	activity.Top
-	Missing []string `json:"missing,omitempty"` // living members that did not answer
+	Missing []string `json:"missing,omitempty"` // Missing names the living members that gave no readable answer.
 }
 
 func (t *Top) IsComplete() bool { return t.Seconds > 0 }

@@ -10,8 +10,8 @@ import (
 
 // Written is the part of an answer that says how safe a change is.
 type Written struct {
-	Storage   cluster.Storage `json:"storage,omitzero"` // absent after a dry run, and for the block of a caller
-	Unreached int             `json:"unreached"`        // members that do not know of it yet
+	Storage   cluster.Storage `json:"storage,omitzero"` // Storage is absent after a dry run, and for the block of a caller.
+	Unreached int             `json:"unreached"`        // Unreached counts the members that do not know of the change yet.
 }
 
 // OverridesSet is the answer of POST /v1/overrides.
@@ -22,7 +22,7 @@ type OverridesSet struct {
 	Capacity  *int `json:"capacity"`
 	DryRun    bool `json:"dry_run"`
 	Written
-	Overrides []override.JSON `json:"overrides,omitzero"` // all of the subject, unless the request is a list
+	Overrides []override.JSON `json:"overrides,omitzero"` // Overrides has all overrides of the subject, unless the request is a list.
 	Effect    *preview.Effect `json:"effect,omitzero"`
 }
 
@@ -41,7 +41,7 @@ func (p *OverridePage[T]) IsComplete() bool { return p.Overrides != nil }
 type OverrideRemoved struct {
 	Was bool `json:"was_set"`
 	Written
-	Overrides []override.JSON `json:"overrides"` // that the subject still has
+	Overrides []override.JSON `json:"overrides"` // Overrides has the overrides that the subject still has.
 	Effect    *preview.Effect `json:"effect,omitzero"`
 }
 

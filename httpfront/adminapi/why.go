@@ -21,33 +21,41 @@ type Person struct {
 // Selector selects refusals by their bucket, whoever the caller is.
 type Selector struct {
 	Bucket string            `json:"bucket"`
-	Key    string            `json:"key"`              // of a check
-	Params map[string]string `json:"params,omitempty"` // or entries of a descriptor
-	Limits bool              `json:"limits"`           // list them, even if the customer has neither overrides nor reported buckets
+	Key    string            `json:"key"`              // Key is the key of a check.
+	Params map[string]string `json:"params,omitempty"` // Params has params, or the entries of a descriptor.
+	// Limits asks for a list of limits, even if the customer has no overrides and the policy reports no bucket.
+	Limits bool `json:"limits"`
+
+	// Namespace narrows a Key to the checks of one namespace, which may be "default". If it is empty, all count.
+	Namespace string `json:"namespace,omitzero"`
 }
 
 // Explanation is the answer of POST /v1/why.
 type Explanation struct {
-	Verdict     customers.Verdict `json:"verdict"`
-	NotExamined []string          `json:"not_examined"`           // buckets and rules, of which the verdict knows only recent refusals
-	NeedAccount []string          `json:"need_account,omitempty"` // those of NotExamined that count each account, if only params are given
+	Verdict customers.Verdict `json:"verdict"`
+	// NotExamined names the buckets and rules of which the verdict knows only recent refusals.
+	NotExamined []string `json:"not_examined"`
+	// NeedAccount has those of NotExamined that count each account, if only params are given.
+	NeedAccount []string `json:"need_account,omitempty"`
 
 	Blocks   []CallerBlock       `json:"blocks"`
-	Refusals []customers.Refusal `json:"refusals"`         // the latest first
-	Missing  []string            `json:"missing"`          // members that did not answer
-	Shadow   []customers.Refusal `json:"shadow,omitempty"` // what limits in shadow mode would have refused
-	Account  string              `json:"account,omitzero"` // behind a hash, if a node shows accounts
-	Support  bool                `json:"support,omitzero"` // the question came with a token that may reset only customers
+	Refusals []customers.Refusal `json:"refusals"`         // Refusals has the latest refusal first.
+	Missing  []string            `json:"missing"`          // Missing names the members whose refusals or records did not arrive.
+	Shadow   []customers.Refusal `json:"shadow,omitempty"` // Shadow has what limits in shadow mode would have refused.
+	Account  string              `json:"account,omitzero"` // Account is the account behind a hash, if a node shows accounts.
+	// Support says that the question came with a token that may reset only customers.
+	Support bool `json:"support,omitzero"`
 
-	Credentials []string `json:"credentials,omitzero"` // that the policy declares, if an account has blocks
+	Credentials []string `json:"credentials,omitzero"` // Credentials has the kinds that the policy declares, if an account has blocks.
 
-	// Of an account, an address or params.
-	Limits     []Standing      `json:"limits,omitzero"`  // the fullest first
-	Omitted    int             `json:"omitted,omitzero"` // limits that follow those in the list
+	// The following fields describe an account, an address, params or a bucket.
+	Limits     []Standing      `json:"limits,omitzero"`  // Limits has the rules of operations first, and then the fullest limits.
+	Omitted    int             `json:"omitted,omitzero"` // Omitted counts the limits that follow those in the list.
 	Overrides  []override.JSON `json:"overrides,omitzero"`
-	Incomplete []string        `json:"incomplete,omitzero"` // why counts may be too low
+	Incomplete []string        `json:"incomplete,omitzero"` // Incomplete says why counts may be too low.
 
-	HasRuleCounts bool `json:"has_rule_counts,omitzero"` // of operations, which Limits has only if they refuse
+	// HasRuleCounts says that the customer has counts of operations, which Limits has only if they refuse.
+	HasRuleCounts bool `json:"has_rule_counts,omitzero"`
 }
 
 func (e *Explanation) IsComplete() bool {
@@ -57,7 +65,7 @@ func (e *Explanation) IsComplete() bool {
 // Standing is a limit of a customer, with the unit of its rate.
 type Standing struct {
 	customers.Standing
-	Window float64 `json:"window,omitzero"` // seconds
+	Window float64 `json:"window,omitzero"` // Window is in seconds.
 }
 
 // CallerBlock is the block of one credential, or of a network.

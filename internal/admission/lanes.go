@@ -18,10 +18,10 @@ const (
 // waiter is a call in the queue.
 type waiter struct {
 	Call
-	units    int
-	since    time.Time
-	settled  chan struct{} // closed when the call starts, or is turned away
-	admitted bool          // valid from then on
+	units    int           // units is the work of the call, as [Queue.units] measures it.
+	since    time.Time     // since is when the call joined the queue.
+	settled  chan struct{} // settled is closed when the call starts, or is turned away.
+	admitted bool          // admitted says that the call has started. It is valid once settled is closed.
 }
 
 func (w *waiter) size() int { return max(w.Bytes, minBytes) }
@@ -31,22 +31,23 @@ func (w *waiter) settle(admitted bool) {
 	close(w.settled)
 }
 
-// sender names a lane. The long lists of a host have their own, so that they do not hold up its other calls.
+// sender is the key of a lane. The long bodies of a host have a lane of their own, so that they do not hold up its other calls.
 type sender struct {
 	host string
-	long bool
+	long bool // long says that the bodies have more than minBytes.
 }
 
-// lane has the waiting calls of one sender.
+// A lane is the part of the queue that holds the waiting calls of one sender. It exists only while a call waits in it. Queue.mu protects
+// it.
 type lane struct {
 	sender
-	waiting []*waiter // the oldest first; never empty
-	bytes   int       // the sum of their sizes
-	credit  int       // units that it may still start in this round
+	waiting []*waiter // waiting has the calls, the oldest first. It is never empty.
+	bytes   int       // bytes is the sum of the sizes of these calls.
+	credit  int       // credit is the units that the lane may still start in this round. A long call can make it negative.
 
-	wantedAt  time.Time     // when the oldest call was last found to have a caller
-	leftAt    time.Time     // when a caller was last found to have left
-	leftAfter time.Duration // how long its call had waited
+	wantedAt  time.Time     // wantedAt is when the oldest call was last found to have a caller.
+	leftAt    time.Time     // leftAt is when a caller was last found to have left. It is zero if none has.
+	leftAfter time.Duration // leftAfter is how long that caller's call had waited. It estimates the callers' timeout.
 }
 
 // choose returns the index of the call to start, usually the oldest.
@@ -73,8 +74,8 @@ func (l *lane) choose(now time.Time) int {
 // lanes gives all senders equal shares of the work, by deficit round robin.
 type lanes struct {
 	bySender     map[sender]*lane
-	round        []*lane // the first has its turn
-	calls, bytes int     // of all lanes
+	round        []*lane // round has all lanes in the order of their turns. The first has its turn now.
+	calls, bytes int     // calls and bytes are the number and the total size of the calls in all lanes.
 }
 
 func (ls *lanes) add(w *waiter) {
@@ -94,7 +95,7 @@ func (ls *lanes) add(w *waiter) {
 	ls.calls++
 }
 
-// next removes the call whose turn it is. There must be one.
+// next removes and returns the call whose turn it is. At least one call must be waiting.
 func (ls *lanes) next(now time.Time) *waiter {
 	for ls.round[0].credit <= 0 {
 		ls.round[0].credit += quantum

@@ -18,8 +18,8 @@ const (
 	maxUnits    = 4096
 	idleCheck   = time.Millisecond
 
-	maxBytes = 32 << 20 // of all waiting calls
-	minBytes = 4 << 10  // that a waiting call counts for
+	maxBytes = 32 << 20 // maxBytes bounds the total size of the waiting calls.
+	minBytes = 4 << 10  // minBytes is the least size for which a waiting call counts.
 
 	// refusalDelay keeps senders that try again at once from using up the CPUs.
 	refusalDelay = 100 * time.Millisecond
@@ -27,9 +27,9 @@ const (
 
 // Call describes a call that has arrived.
 type Call struct {
-	Host   string // of its sender
-	Bytes  int    // of its body
-	Caller Caller // nil if the call counts even after its caller has left
+	Host   string // Host is the sender's host. Hosts take turns, each with one lane for short bodies and one for long ones.
+	Bytes  int    // Bytes is the size of the call's body.
+	Caller Caller // Caller is nil if the call counts even after its caller has left.
 }
 
 // Caller is the connection of a call.
@@ -47,23 +47,25 @@ func (c Call) Abandoned(waited time.Duration) bool {
 type Queue struct {
 	// Dropped counts the takes that fronts have left out, because their callers had left.
 	Dropped atomic.Uint64
-	// Memory is that of the node in bytes, or 0, for fronts that bound the calls on their way here. Set it first.
+	// Memory is the node's memory in bytes, or 0 if it is unknown. Fronts use it to bound the calls on their way to the queue.
+	// Set it before the queue is shared.
 	Memory int64
 
-	limit, most int         // of running, while the process is busy and while it is idle
-	idle        func() bool // called with mu held
-	poll        func()      // see poll.go; may be nil
+	// No further call starts once running has reached limit, or most while the process is idle.
+	limit, most int
+	idle        func() bool // idle reports whether the process could use more calls. It is called with mu held.
+	poll        func()      // poll waits until the readers of all readable connections are awake. It is nil without ReadAhead.
 
-	mu         sync.Mutex
-	running    int // units
-	calls      int // that have these units
-	freed      int // units since the last poll
-	held       int // of running, those of finished calls that wait for a poll
-	polling    bool
-	lanes      lanes
-	checking   bool // a timer will call useIdleTime
-	turnedAway uint64
-	overloaded time.Time // when a call last waited long, or was turned away
+	mu         sync.Mutex // mu protects the fields below.
+	running    int        // running is the units of the calls that have started, including those in held.
+	calls      int        // calls is the number of calls that have started and not finished.
+	freed      int        // freed is the units of the calls that have finished since the last poll.
+	held       int        // held is the units of the calls that have finished during the current poll. They stay in running until it ends.
+	polling    bool       // polling says that a goroutine is in freeAfterPoll.
+	lanes      lanes      // lanes holds the calls that wait.
+	checking   bool       // checking says that a timer will call useIdleTime.
+	turnedAway uint64     // turnedAway counts the calls that were turned away because the queue was full.
+	overloaded time.Time  // overloaded is when a call last started after a long wait, or was turned away. It is zero if none has.
 }
 
 // New returns a queue for the CPUs of this process.
@@ -76,7 +78,7 @@ func New() *Queue {
 	})
 }
 
-// NewSized returns a queue that starts so many short calls, and more only while idle returns true.
+// NewSized returns a queue that runs up to limit short calls at once, and more only while idle returns true.
 func NewSized(limit int, idle func() bool) *Queue {
 	return &Queue{limit: limit, most: min(8*limit, maxUnits), idle: idle}
 }
@@ -122,7 +124,7 @@ func (q *Queue) release(units int) {
 	q.start(q.limit)
 }
 
-// start starts waiting calls until so many units run. The caller must hold mu.
+// start starts waiting calls until at least limit units run. The caller must hold mu.
 func (q *Queue) start(limit int) {
 	for q.lanes.calls > 0 && q.running < limit {
 		now := time.Now()

@@ -10,9 +10,9 @@ import "time"
 //		return errOverloaded
 //	}
 type Ticket struct {
-	queue  *Queue // nil after Finish
-	units  int
-	waiter *waiter // nil if the call has started at once
+	queue  *Queue  // queue is nil after Finish.
+	units  int     // units is the capacity that the call occupies while it runs.
+	waiter *waiter // waiter is nil if the call has started at once.
 }
 
 // Queued reports whether the call could not start at once.

@@ -18,7 +18,7 @@ type Key struct {
 
 // Record is the entry of a bucket in a [Book].
 type Record struct {
-	Own     Period // in the node's policy; zero if that lacks the bucket
+	Own     Period // Own is the calendar in the node's policy. It is zero if that policy lacks the bucket.
 	History History
 }
 

@@ -19,9 +19,9 @@ const (
 
 // Period divides time into consecutive periods. Use [Parse] to make one.
 type Period struct {
-	length time.Duration
-	zone   *time.Location // nil for a duration, which is aligned to the Unix epoch
-	starts int            // a time.Weekday, or a day of the month
+	length time.Duration  // length is the nominal length of a period. It is 0 for no period.
+	zone   *time.Location // zone is nil for a duration, which is aligned to the Unix epoch.
+	starts int            // starts is the time.Weekday on which a week starts, or the day on which a month does.
 }
 
 // IsZero reports whether p is no period.

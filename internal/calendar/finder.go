@@ -8,10 +8,10 @@ import (
 
 // Finder finds the periods of one bucket. It is safe for concurrent use.
 type Finder struct {
-	own      Period
-	timeline *Timeline                     // nil unless the history departs from own
-	last     [32]atomic.Pointer[periodEnd] // that was computed, by billing day
-	starts   [32]atomic.Pointer[periodEnd] // likewise, the end of the period before
+	own      Period                        // own is the bucket's own calendar.
+	timeline *Timeline                     // timeline is nil unless the history departs from own.
+	last     [32]atomic.Pointer[periodEnd] // last caches the end that Period has last computed, by billing day.
+	starts   [32]atomic.Pointer[periodEnd] // starts caches the result of Start in the same way, as the end of the period before.
 }
 
 // periodEnd is the end of the period that contains a second of Unix time.
@@ -33,7 +33,7 @@ func (h History) Finder(own Period) *Finder {
 	return f
 }
 
-// Period is like [Timeline.Period].
+// Period returns the name and the end of the period that contains an instant. The billing day is 1 to 31, or 0 for none.
 func (f *Finder) Period(at time.Time, billingDay int) (name, end time.Time) {
 	if f.timeline != nil {
 		return f.timeline.Period(at, billingDay)

@@ -9,15 +9,15 @@ import (
 // which is usually its end. An edit gives the running period the end that the new calendar has for the
 // instant of the edit, and leaves its name alone. So no count ever moves.
 type Timeline struct {
-	byDay  [32][]era   // by billing day; 0 stands for none
-	edited []time.Time // the names of the periods that were running during edits, in order
+	byDay  [32][]era   // byDay has the eras of each billing day, the earliest first. Day 0 stands for none.
+	edited []time.Time // edited has the sorted names of the periods that were running during edits.
 }
 
 // era is the time from one change of a [History] to the next.
 type era struct {
 	since     time.Time
 	period    Period
-	name, end time.Time // of the period that was running at the change; zero in the first era
+	name, end time.Time // name and end describe the period that was running at the change. They are zero in the first era.
 }
 
 // Timeline returns the timeline of a history that is not empty.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -21,10 +22,27 @@ func DidYouMean(name string, known []string) string {
 	if i := slices.IndexFunc(known, func(k string) bool { return strings.EqualFold(k, name) }); i >= 0 {
 		meant = known[i]
 	}
+	if qualified := inNamespaces(name, known); qualified != nil {
+		return "; did you mean " + List(qualified, "or") + "?"
+	}
 	if meant == "" {
 		return ""
 	}
 	return fmt.Sprintf("; did you mean %q?", meant)
+}
+
+// inNamespaces quotes the first few known names that have the name after a namespace, as shop/user has user.
+func inNamespaces(name string, known []string) (quoted []string) {
+	const few = 3
+	for _, k := range slices.Compact(slices.Sorted(slices.Values(known))) {
+		if _, local, isQualified := strings.Cut(k, "/"); isQualified && local == name {
+			quoted = append(quoted, strconv.Quote(k))
+		}
+	}
+	if len(quoted) > few {
+		return append(quoted[:few], "that of another namespace")
+	}
+	return quoted
 }
 
 // Nearest returns the known name that differs from the name in the fewest bytes, and their number.

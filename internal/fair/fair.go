@@ -12,15 +12,15 @@ import (
 type Conns struct {
 	// Set these before the first Add.
 	Limit   int
-	Evicted func(net.Conn) // receives each connection that is closed for a new one; may be nil
+	Evicted func(net.Conn) // Evicted receives each connection that is closed for a new one. It may be nil.
 
 	mu   sync.Mutex
-	open []connection // the oldest first
+	open []connection // open has the connections, the oldest first. mu protects it.
 }
 
 type connection struct {
 	net.Conn
-	host string // kept, because a flood must not cost much
+	host string // host caches the result of Host, because a flood must not cost much.
 }
 
 // Add adds a connection. If there are too many now, it closes and returns the oldest one of

@@ -16,9 +16,9 @@ const (
 // The pauses make an import about a third longer. With only the shortest ones, the p99 of decisions on a node with one core
 // is about twenty times as high.
 type Pacer struct {
-	awake time.Time
-	steps uint8
-	sleep func(time.Duration) // nil outside tests
+	awake time.Time           // awake is when the present slice began. It is zero before the first Rest.
+	steps uint8               // steps counts the calls of Step, and wraps around.
+	sleep func(time.Duration) // sleep is nil outside tests.
 }
 
 // Rest sleeps if the job has run for a slice. Loops call it for each element.

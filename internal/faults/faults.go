@@ -22,14 +22,18 @@ const (
 	Inert       Kind = "inert"       // its policy cannot apply some overrides
 	InMemory    Kind = "in_memory"   // there are overrides, but no member has a disk
 	Lost        Kind = "lost"        // it has opened partitions without their counts
+	Namespace   Kind = "namespace"   // it rejects calls whose namespace is unknown, missing, or not that of their token
 	NearBound   Kind = "near_bound"  // overrides, names, history or blocks have used nine tenths of a bound
 	NoHeadroom  Kind = "no_headroom" // it would be full or nearly full without one of the other members
 	Overloaded  Kind = "overloaded"  // calls wait long for their turn
 	Policy      Kind = "policy"      // it refused or cannot read a policy file, or has no files for Envoy
-	Records     Kind = "records"     // it cannot save its records, or their file was damaged
+	Records     Kind = "records"     // it cannot save its records, or their file was damaged or lost
 	Snapshot    Kind = "snapshot"    // it cannot save its buckets
 	Unheld      Kind = "unheld"      // it has found no holder for some of its partitions for seconds
 	Webhook     Kind = "webhook"     // it cannot deliver notices in time, or has dropped some
+
+	// ReplacedQuota means that an edit of the policy has left the counts of a running quota behind.
+	ReplacedQuota Kind = "replaced_quota"
 )
 
 // The faults that a node notices about other members.
@@ -44,8 +48,8 @@ const (
 // Own returns the kinds that a node notices about itself.
 func Own() []Kind {
 	return []Kind{
-		Absent, Alone, Certificate, Clock, Credentials, Full, Inert, InMemory, Lost, NearBound, NoHeadroom,
-		Overloaded, Policy, Records, Snapshot, Unheld, Webhook,
+		Absent, Alone, Certificate, Clock, Credentials, Full, Inert, InMemory, Lost, Namespace, NearBound, NoHeadroom,
+		Overloaded, Policy, Records, ReplacedQuota, Snapshot, Unheld, Webhook,
 	}
 }
 

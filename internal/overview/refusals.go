@@ -4,16 +4,17 @@ import "time"
 
 // Refusals says how much the cluster refuses now.
 type Refusals struct {
-	Seconds   int64      `json:"seconds"` // over which the next three fields count, on all nodes
+	Seconds   int64      `json:"seconds"` // Seconds is the time over which the next three fields count, on all nodes.
 	Decided   uint64     `json:"decided"`
 	Refused   uint64     `json:"refused"`
-	Shadow    uint64     `json:"shadow"`             // refusals that buckets in shadow mode have left out
-	Exhausted *Exhausted `json:"exhausted,omitzero"` // nil if no bucket is reported
+	Shadow    uint64     `json:"shadow"`             // Shadow counts the refusals that buckets in shadow mode have left out.
+	Exhausted *Exhausted `json:"exhausted,omitzero"` // Exhausted is nil if no bucket is reported.
 
-	Dropped map[string]uint64 `json:"dropped_takes,omitempty"` // by node, in the last ten minutes
+	// Dropped counts the takes that each node has dropped in the last ten minutes.
+	Dropped map[string]uint64 `json:"dropped_takes,omitempty"`
 	Policy  *PolicyAge        `json:"policy,omitzero"`
 
-	Broken []Rejection `json:"broken,omitempty"` // of the buckets that reject nearly all of their requests
+	Broken []Rejection `json:"broken,omitempty"` // Broken has the rejections of the buckets that reject nearly all of their requests.
 }
 
 // Rejection has the requests of the last minute that were invalid because they lacked a value for a bucket.
@@ -26,12 +27,13 @@ type Rejection struct {
 // PolicyAge says since when the policy is in force.
 type PolicyAge struct {
 	Since   time.Time `json:"since"`
-	Changed bool      `json:"changed"` // false if the nodes started then, and know of no earlier policy
+	Changed bool      `json:"changed"` // Changed is false if the nodes started at Since, and know of no earlier policy.
 }
 
 // Exhausted counts the customers whom a reported bucket refuses.
 type Exhausted struct {
-	Customers int  `json:"customers"`
-	Of        int  `json:"of"`       // customers whose counts were read
-	Complete  bool `json:"complete"` // false if a node did not answer, or there are more customers than a second allows
+	Customers int `json:"customers"`
+	Of        int `json:"of"` // Of is the number of customers whose counts were read.
+	// Complete is false if a node did not answer, a namespace is unavailable, or there are more customers than can be read in a second.
+	Complete bool `json:"complete"`
 }

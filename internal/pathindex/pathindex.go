@@ -37,6 +37,7 @@ type Index struct {
 	groups map[size]*group
 }
 
+// size is the number of a pattern's segments, and whether further ones may follow.
 type size struct {
 	segments int
 	open     bool
@@ -53,12 +54,12 @@ func (s size) meets(other size) bool {
 // group has the numbers of the patterns of one size.
 type group struct {
 	all  []int
-	with map[place][]int
+	with map[place][]int // with has the numbers of the patterns that have a given segment at a given position.
 }
 
 type place struct {
 	position int
-	segment  string // in lower case
+	segment  string // segment is in lower case.
 }
 
 // Add adds a pattern. Several may have the same number.

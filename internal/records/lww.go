@@ -9,8 +9,8 @@ import "cmp"
 
 // Change identifies one write to an entry.
 type Change struct {
-	At int64  // Unix time in nanoseconds, see After
-	By uint64 // boot number of the writing node
+	At int64  // At is the Unix time of the write in nanoseconds. After delays it so that it wins over the previous write.
+	By uint64 // By is the boot number of the writing node. It breaks ties.
 }
 
 // Compare returns a positive number if c wins over other, a negative one if it loses, and 0 if they

@@ -75,12 +75,12 @@ var (
 // an index that keeps them, or parts of them, copies nothing.
 type Record struct {
 	Table   Table
-	Removed bool // in a write: remove the key. For a watcher: the key was removed, or has expired
-	Urgent  bool // in a write: a batch of such records may take the table to twice its bounds
+	Removed bool // Removed makes a write remove the key. It tells a watcher that the key was removed, or has expired.
+	Urgent  bool // Urgent lets a write take a table to twice its bounds, if all its records for that table are urgent.
 	Key     string
-	Value   string    // any bytes
-	Expires time.Time // on the wall clock, in whole microseconds; zero means never
-	Change  Change    // set by the write
+	Value   string    // Value may have any bytes.
+	Expires time.Time // Expires is on the wall clock, in whole microseconds. Zero means never.
+	Change  Change    // Change is set by the write.
 }
 
 func (r *Record) check() error {
@@ -99,9 +99,9 @@ func (r *Record) check() error {
 
 // Size is the size of a table.
 type Size struct {
-	Records int // in force at the last sweep
+	Records int // Records counts the records that were in force at the last sweep.
 	Markers int
-	Bytes   int // of keys and values, and 48 more for each record or marker
+	Bytes   int // Bytes counts keys and values, and 48 more for each record or marker.
 }
 
 func (s *Size) add(other Size, sign int) {

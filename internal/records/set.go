@@ -8,25 +8,29 @@ import (
 
 // Set is the records that one node knows. Use [New] to make one. It is safe for concurrent use.
 type Set struct {
-	now     func() time.Time
-	hashKey uint64
-	bound   Size // of each table
+	now     func() time.Time // now is the wall clock.
+	hashKey uint64           // hashKey keys the hashes of keys and entries. It is the same on all nodes.
+	bound   Size             // bound is the size beyond which a table refuses writes. Bound multiplies its Records for the names.
 	memory  Memory
 
-	// writing is held during a change and the calls that report it. Its holder may read without mu.
+	// writing is held during a change and the calls that report it, and protects the fields up to mu. Its holder may read
+	// the others without mu.
 	writing  sync.Mutex
 	watchers [tables][]func([]Record)
-	journal  func([]Entry)
-	refused  func(Record)
-	batch    []Record // for watchers; empty between their calls
-	swept    int64    // the instant at which sizes and watchers tell records from markers
-	due      int64    // no leaf needs a sweep before
-	blocks   [branches]blocks
+	journal  func([]Entry) // journal receives the entries that the set accepts. It is nil until Journal is called.
+	refused  func(Record)  // refused receives each record that Offer refuses.
+	batch    []Record      // batch is the buffer for calls of watchers. It is empty between them.
+	// swept is the instant of the last sweep, in Unix microseconds. Sizes and watchers tell records from markers as of this instant.
+	swept  int64
+	due    int64            // due is the instant before which no leaf needs a sweep, in Unix microseconds.
+	blocks [branches]blocks // blocks has the memory of each branch's names.
 
-	mu      sync.RWMutex // held only for one record or leaf, so that an import delays no reader
-	leaves  [branches]*[leavesPerBranch]leaf
-	digests [branches]uint64
+	// mu protects the fields below. It is held only for one record or leaf, so that an import delays no reader.
+	mu      sync.RWMutex
+	leaves  [branches]*[leavesPerBranch]leaf // leaves has the leaves of each branch. A branch is nil until its first record.
+	digests [branches]uint64                 // digests has the digest of each branch.
 	sizes   [tables]Size
+	newest  int64 // newest is the latest Change.At that the set has ever had, or 0.
 }
 
 // New returns an empty set. now is the wall clock. All nodes need the same hashKey, which keeps callers
@@ -115,4 +119,21 @@ func (s *Set) Digest() (sum uint64) {
 		sum += d
 	}
 	return sum
+}
+
+// NewestChange returns the latest [Change].At among all records and markers that the set has had, or 0.
+func (s *Set) NewestChange() int64 {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.newest
+}
+
+// HasChangeBetween reports whether a record or marker has a [Change].At from first to last. It may read the whole set.
+func (s *Set) HasChangeBetween(first, last int64) bool {
+	for e := range s.Entries() {
+		if at := e.change().At; first <= at && at <= last {
+			return true
+		}
+	}
+	return false
 }

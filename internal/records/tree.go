@@ -16,15 +16,16 @@ const (
 	branches        = leaves / leavesPerBranch
 )
 
+// A leaf holds the entries whose keys hash to it.
 type leaf struct {
-	slots  []slot // unsorted: scanning some hundred hashes costs less than moving pointers
-	digest uint64
-	due    int64 // no entry needs a sweep before
+	slots  []slot // slots is unsorted, because scanning some hundred hashes costs less than moving pointers.
+	digest uint64 // digest is the sum of the hashes in slots.
+	due    int64  // due is the instant before which no entry needs a sweep, in Unix microseconds.
 }
 
 // slot is an entry with its hash, so that searches and pulls need not touch the entry's memory.
 type slot struct {
-	hash  uint64 // keyBits from the hash of the key, and the rest from the hash of the entry
+	hash  uint64 // hash has its keyBits from the hash of the key, and the rest from the hash of the entry.
 	entry Entry
 }
 
@@ -32,9 +33,9 @@ const keyBits uint64 = 0xffff << 48
 
 // place is where a key is or belongs. It is valid until the leaf changes.
 type place struct {
-	leaf, at int
+	leaf, at int // leaf is the number of the leaf, and at the index of entry among its slots.
 	keyHash  uint64
-	entry    Entry // empty if the set lacks the key
+	entry    Entry // entry is empty if the set lacks the key.
 }
 
 func (s *Set) hash(text string) uint64 {
@@ -129,6 +130,7 @@ func (s *Set) replace(p place, e Entry) Entry {
 	if e != "" {
 		l.due = min(l.due, e.due(s.swept))
 		s.due = min(s.due, l.due)
+		s.newest = max(s.newest, e.change().At)
 	}
 	l.digest += added.hash - old.hash
 	s.digests[branch] += added.hash - old.hash

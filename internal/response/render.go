@@ -12,11 +12,11 @@ import (
 // Facts are the values of placeholders for one decision.
 type Facts struct {
 	Now     time.Time
-	Buckets []Bucket          // that the request has counted in
-	Main    *Bucket           // the one that refuses, or else the tightest; may be nil
-	Params  map[string]string // of the request
+	Buckets []Bucket          // Buckets has the buckets that the request has counted in.
+	Main    *Bucket           // Main is the bucket that refuses, or else the tightest. It may be nil.
+	Params  map[string]string // Params has the request's params.
 
-	// Of a refusal.
+	// The following fields describe a refusal. Status is 0 if there is none.
 	Status     int
 	RetryAfter time.Duration
 	Message    string
@@ -27,9 +27,9 @@ type Bucket struct {
 	Name                   string
 	Limit, Used, Remaining int64
 	RetryAfter, ResetAfter time.Duration
-	Thresholds             []int // percentages of its notices, ascending
+	Thresholds             []int // Thresholds has the percentages of the bucket's notices, ascending.
 	Window                 time.Duration
-	Cost                   int64 // of the request
+	Cost                   int64 // Cost is the request's cost in this bucket.
 }
 
 // Render appends the text of the template, and reports whether all its placeholders have a value.

@@ -13,14 +13,14 @@ import (
 
 // Format is the section response of a policy.
 type Format struct {
-	Always  bool     // every caller gets the X-RateLimit headers
-	Headers []Header // unless nil, they replace the X-RateLimit headers
-	Fewest  bool     // the tightest bucket has the fewest units left, not the smallest share
+	Always  bool     // Always says that every caller gets the X-RateLimit headers.
+	Headers []Header // Headers replaces the X-RateLimit headers, unless it is nil.
+	Fewest  bool     // Fewest says that the tightest bucket is that with the fewest units left, not the smallest share.
 
-	Status         int // of refusals; 0 is the default
+	Status         int // Status is the status of refusals, or 0 for the default.
 	RefusalHeaders []Header
-	Body           Template // of refusals; nil is the default
-	TextBody       bool     // Body is not JSON
+	Body           Template // Body is the body of refusals, or nil for the default.
+	TextBody       bool     // TextBody says that Body is not JSON.
 }
 
 // Header is a header field with a template as its value.
@@ -34,9 +34,10 @@ type Template []piece
 
 // piece is literal text or a placeholder.
 type piece struct {
-	text     string // or the name of a param
-	value    value
-	buckets  []string // of which the first that has counted is meant; without any, [Facts].Main
+	text  string // text is the literal text, or the name of a param.
+	value value
+	// buckets has the buckets that a placeholder names. It means the first that has counted, or [Facts].Main if it names none.
+	buckets  []string
 	encoding encoding
 }
 

@@ -44,9 +44,9 @@ var ErrNoHeader = errors.New("no header")
 
 // Reader reads the rows of a table.
 type Reader struct {
-	Header     []string // trimmed; a column without a name has no values
-	HeaderLine int      // from 1
-	Guessed    bool     // the file is not Unicode, and is read as Windows-1252
+	Header     []string // Header has the trimmed names of the columns. A column without a name has no values.
+	HeaderLine int      // HeaderLine is the number of the header's line, from 1.
+	Guessed    bool     // Guessed says that the file is not Unicode, and is read as Windows-1252.
 
 	csv  *csv.Reader
 	body *body
@@ -55,9 +55,9 @@ type Reader struct {
 // body is the text after the header. It ends early if a row is too long.
 type body struct {
 	text     string
-	read     int
-	rowStart int
-	isCut    bool
+	read     int  // read is the number of bytes of text that Read has returned.
+	rowStart int  // rowStart is where the present row begins in text.
+	isCut    bool // isCut says that a row has exceeded maxRow, so Read returns no more.
 }
 
 // Read implements io.Reader.

@@ -35,22 +35,24 @@ const (
 
 // Limits say when a node gives up on a peer.
 type Limits struct {
-	Overdue time.Duration // how late a heartbeat may be
-	Silence time.Duration // without a frame, after which a replica may take over
-	Call    time.Duration // without a frame, after which a call ends; Silence unless the forward timeout is below MinOverdue
-	Late    time.Duration // a round trip that takes this long is late
-	Slow    time.Duration // of late answers only, after which the peer is slow if several of them took Timeout
-	Timeout time.Duration // of a forward
+	Overdue time.Duration // Overdue is how late a heartbeat may be.
+	Silence time.Duration // Silence is the time without a frame after which a replica may take over.
+	// Call is the time without a frame after which a call ends. It equals Silence unless the forward timeout is below MinOverdue.
+	Call time.Duration
+	Late time.Duration // Late is the round trip from which an answer counts as late.
+	// Slow is how long all answers must be late before the peer counts as slow. Several of them must also have taken Timeout.
+	Slow    time.Duration
+	Timeout time.Duration // Timeout is the timeout of a forwarded call.
 
-	// Overload does not extend these.
-	MaxSilence time.Duration // replaces Silence at a node that suspects itself
-	Deaf       time.Duration // without an answer, although frames arrive
+	// Overload does not extend the following limits.
+	MaxSilence time.Duration // MaxSilence replaces Silence at a node that suspects itself.
+	Deaf       time.Duration // Deaf is how long a peer may owe an answer although its frames arrive.
 }
 
 // overloadFactor allows for thousands of connections, among which one garbage collection can hold up a heartbeat for 100 ms.
 const overloadFactor = 2
 
-// Calm returns the usual limits for a forward timeout.
+// Calm returns the limits for a forward timeout that apply while neither node is overloaded.
 func Calm(forward time.Duration) Limits { return derive(forward, 1) }
 
 // Overloaded returns the limits that apply while either node is overloaded.

@@ -54,7 +54,7 @@ func TestFromEnvironment(t *testing.T) {
 		{"ENDPOINT=http://c CERTIFICATE=traces.go", prefix + "CERTIFICATE: no certificate in traces.go"},
 	} {
 		env := map[string]string{}
-		for _, variable := range strings.Fields(tt.env) {
+		for variable := range strings.FieldsSeq(tt.env) {
 			name, value, _ := strings.Cut(variable, "=")
 			if !strings.HasPrefix(name, "OTEL_") {
 				name = prefix + name

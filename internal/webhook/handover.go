@@ -1,17 +1,24 @@
 package webhook
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"slices"
 	"time"
 )
 
-// Pending is an event that one Sender hands to another.
+// Pending is an event that one Sender hands to another, or that a node saves when it stops. Files hold its JSON.
 type Pending struct {
 	ID   string `json:"id"`
 	Body []byte `json:"body"`
+	// Since is when the event was first queued. It is zero if a node of release 0.22 has handed it over.
+	Since time.Time `json:"since,omitzero"`
 }
+
+func (e *event) pending() Pending { return Pending{e.id, e.body, e.since.UTC()} }
+
+func byAge(a, b *event) int { return a.since.Compare(b.since) }
 
 // handOverBytes is the size from which a list of events gets no further one.
 const handOverBytes = 32 << 10
@@ -23,13 +30,13 @@ const handOverBytes = 32 << 10
 func (s *Sender) HandOver(accept func([]Pending) bool) (count int) {
 	s.mu.Lock()
 	s.leaving = true
-	events := slices.SortedFunc(maps.Values(s.queued), func(a, b *event) int { return a.since.Compare(b.since) })
+	events := slices.SortedFunc(maps.Values(s.queued), byAge)
 	s.mu.Unlock()
 	for len(events) > 0 {
 		var list []Pending
 		for size := 0; size < handOverBytes && len(list) < len(events); {
 			e := events[len(list)]
-			list = append(list, Pending{e.id, e.body})
+			list = append(list, e.pending())
 			size += len(e.id) + len(e.body)
 		}
 		if !accept(list) {
@@ -60,23 +67,36 @@ func (s *Sender) forget(events []*event) (count int) {
 	return count
 }
 
-// Adopt queues the events of another Sender: all of them, or after an error none. A nil Sender adopts none.
+// Adopt queues the events of another Sender: all of them, or after an error none. An event keeps its age, so Adopt drops one
+// whose time for retries is over. A nil Sender adopts none.
 func (s *Sender) Adopt(events []Pending) error {
 	if s == nil {
 		return errors.New("this node has no webhook")
 	}
+	expired, err := s.enqueueUnexpired(events)
+	for _, id := range expired {
+		s.Drop(id, "undelivered for three days")
+	}
+	return err
+}
+
+func (s *Sender) enqueueUnexpired(events []Pending) (expired []string, _ error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.leaving || s.emptied != nil {
-		return errors.New("this node stops")
+		return nil, errors.New("this node stops")
 	}
 	if len(events) > s.capacity() {
-		return errors.New("the queue is full")
+		return nil, errors.New("the queue is full")
 	}
+	now := time.Now()
 	for _, e := range events {
-		if s.queued[e.ID] == nil {
-			s.enqueue(&event{id: e.ID, body: e.Body, since: time.Now()})
+		age := max(now.Sub(cmp.Or(e.Since, now)), 0) // the other clock may be ahead
+		if age >= retryFor {
+			expired = append(expired, e.ID)
+		} else if s.queued[e.ID] == nil {
+			s.enqueue(&event{id: e.ID, body: e.Body, since: now.Add(-age)})
 		}
 	}
-	return nil
+	return expired, nil
 }

@@ -53,9 +53,9 @@ func newClient(transport http.RoundTripper) *http.Client {
 // failure is the outcome of an attempt that the receiver did not accept.
 type failure struct {
 	cause      string
-	retryAfter time.Duration // that the receiver asks for
-	overloaded bool          // all events should wait a moment
-	final      bool          // the receiver wants no retry
+	retryAfter time.Duration // retryAfter is the delay that the receiver asks for, or 0.
+	overloaded bool          // overloaded says that all events should wait a moment.
+	final      bool          // final says that the receiver wants no retry.
 }
 
 // post makes one attempt. It returns nil if the receiver has accepted the event.

@@ -8,8 +8,8 @@
 //
 // A failed delivery is retried after 1, 2, 4 seconds and so on, and then every 10 minutes. The sender obeys Retry-After
 // up to an hour, and drops an event that gets a 410. An event that has waited a minute is a fault. If no node takes the
-// queue of a stopping one, that node delivers for most of what is left of --drain-timeout, and then logs the IDs that
-// it drops.
+// queue of a stopping one, that node delivers for most of what is left of --drain-timeout. It then saves the other
+// events if it has a snapshot, and otherwise logs their IDs.
 //
 // The URL and its host are never logged. A user:password@ in it becomes basic authentication.
 package webhook
@@ -52,43 +52,43 @@ type Sender struct {
 	client  *http.Client
 	secrets atomic.Pointer[Secrets]
 
-	// Retries have their own workers, so that events which make the receiver hang do not hold up new
-	// ones. Each channel has capacity for all events.
+	// fresh carries events to their first attempt, and due to a retry. Retries have their own workers, so that events which
+	// make the receiver hang do not hold up new ones. Each channel has capacity for all events.
 	fresh, due chan *event
 	cancel     context.CancelFunc
 	running    sync.WaitGroup
 
-	mu          sync.Mutex
-	queued      map[string]*event // by ID
-	pausedUntil time.Time
-	emptied     chan struct{} // nil before Close; closed when the queue is empty
-	abandoned   []string      // IDs of the events whose last attempt failed during Close
+	mu          sync.Mutex        // mu protects the fields below.
+	queued      map[string]*event // queued has the events that the receiver has not accepted yet, by ID. It includes those in flight.
+	pausedUntil time.Time         // pausedUntil delays all attempts after the receiver has said that it is overloaded.
+	emptied     chan struct{}     // emptied is nil before Close. From then on, it is closed when the queue is empty.
+	abandoned   []*event          // abandoned has the events whose last attempt has failed during Close.
 	stats       Stats
 
-	leaving   bool // HandOver has begun
-	forgotten int  // events that were handed over, and may still be in a channel
+	leaving   bool // leaving says that HandOver has begun, so the Sender adopts no events.
+	forgotten int  // forgotten counts the events that were handed over. They may still be in a channel, so they count against maxQueued.
 }
 
 // event is an event in the queue. Sender.mu guards the fields from failures on.
 type event struct {
 	id       string
 	body     []byte
-	since    time.Time
-	failures int
-	timer    *time.Timer // of the next attempt
+	since    time.Time   // since is when the event was first queued, here or at the Sender that handed it over.
+	failures int         // failures counts this Sender's failed attempts.
+	timer    *time.Timer // timer starts the next attempt. It is nil before the first failure.
 
-	forgotten bool // another Sender has adopted it
+	forgotten bool // forgotten says that another Sender has adopted the event.
 }
 
 // Stats describes the deliveries of a Sender. Its texts contain no part of the URL.
 type Stats struct {
-	Delivered, Dropped uint64 // events
-	Failures           uint64 // attempts
-	Queued             int    // events that the receiver has not accepted yet
-	Failing            int    // of these, the ones that have failed more than once
+	Delivered, Dropped uint64 // Delivered and Dropped count events.
+	Failures           uint64 // Failures counts failed attempts.
+	Queued             int    // Queued is the number of events that the receiver has not accepted yet.
+	Failing            int    // Failing is the number of queued events that have failed more than once.
 
-	LastFailure string // cause
-	LastDrop    string // cause
+	LastFailure string // LastFailure is the cause of the last failed attempt.
+	LastDrop    string // LastDrop is the cause for which an event was last dropped, at DroppedAt.
 	DroppedAt   time.Time
 }
 
@@ -126,7 +126,7 @@ func (s *Sender) Send(id string, body []byte) {
 	}
 	s.mu.Unlock()
 	if cause != "" {
-		s.drop(id, cause)
+		s.Drop(id, cause)
 	}
 }
 
@@ -177,7 +177,7 @@ func (s *Sender) work(ctx context.Context, events <-chan *event) {
 			last := s.awaitTurn(ctx)
 			failed := s.post(ctx, e)
 			if failed != nil && ctx.Err() != nil {
-				return // Close logs the event
+				return // Close returns the event
 			}
 			s.finish(e, failed, last)
 		}
@@ -231,7 +231,7 @@ func (s *Sender) finish(e *event, failed *failure, last bool) {
 		s.remove(e)
 	case last:
 		s.remove(e)
-		s.abandoned = append(s.abandoned, e.id)
+		s.abandoned = append(s.abandoned, e)
 	case s.emptied != nil:
 		s.due <- e
 	default:
@@ -239,7 +239,7 @@ func (s *Sender) finish(e *event, failed *failure, last bool) {
 	}
 	s.mu.Unlock()
 	if giveUp {
-		s.drop(e.id, failed.cause)
+		s.Drop(e.id, failed.cause)
 	} else if !last {
 		s.config.Log.Warn("a webhook failed, and will be sent again", "event", e.id, "error", failed.cause,
 			"hint", "check the receiver")
@@ -263,7 +263,8 @@ func (s *Sender) remove(e *event) {
 	}
 }
 
-func (s *Sender) drop(id, cause string) {
+// Drop counts and logs an event that will never be delivered.
+func (s *Sender) Drop(id, cause string) {
 	s.mu.Lock()
 	s.stats.Dropped++
 	s.stats.LastDrop, s.stats.DroppedAt = cause, time.Now()
@@ -274,9 +275,9 @@ func (s *Sender) drop(id, cause string) {
 
 const droppedHint = "weir usage --above lists the customers that have reached a threshold"
 
-// Close tries each queued event once more until the context ends, and logs the IDs of those that it
-// could not deliver. It must be called only once.
-func (s *Sender) Close(ctx context.Context) {
+// Close tries each queued event once more until the context ends. It returns those that it could not deliver, the oldest
+// first, which the caller must save or pass to [Sender.DropAtStop]. Close must be called only once.
+func (s *Sender) Close(ctx context.Context) (undelivered []Pending) {
 	s.mu.Lock()
 	s.emptied = make(chan struct{})
 	if len(s.queued) == 0 {
@@ -297,14 +298,29 @@ func (s *Sender) Close(ctx context.Context) {
 	s.client.CloseIdleConnections()
 
 	s.mu.Lock()
-	lost := slices.AppendSeq(s.abandoned, maps.Keys(s.queued))
+	defer s.mu.Unlock()
+	events := slices.AppendSeq(s.abandoned, maps.Values(s.queued))
+	slices.SortFunc(events, byAge)
+	for _, e := range events {
+		undelivered = append(undelivered, e.pending())
+	}
 	clear(s.queued)
-	s.stats.Dropped += uint64(len(lost))
 	s.stats.Failing = 0
-	s.mu.Unlock()
-	if len(lost) == 0 {
+	return undelivered
+}
+
+// DropAtStop counts the events that [Sender.Close] has returned as dropped, and logs all their IDs.
+func (s *Sender) DropAtStop(events []Pending) {
+	if len(events) == 0 {
 		return
 	}
+	var lost []string
+	for _, e := range events {
+		lost = append(lost, e.ID)
+	}
+	s.mu.Lock()
+	s.stats.Dropped += uint64(len(lost))
+	s.mu.Unlock()
 	s.config.Log.Warn("stopped before all webhooks were delivered", "dropped", len(lost),
 		"hint", droppedHint)
 	slices.Sort(lost)

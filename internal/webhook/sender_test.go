@@ -191,7 +191,7 @@ func TestCloseTriesOnceMoreAndLogsTheRest(t *testing.T) {
 		r.after(time.Second, "")
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
-		r.Close(ctx)
+		r.DropAtStop(r.Close(ctx))
 		if took := time.Since(r.began); took != 3*time.Second {
 			t.Errorf("Close ended at %s", took)
 		}

@@ -26,8 +26,8 @@ func (sv *Service) named(r *engine.Reader, s engine.Selection) iter.Seq[engine.C
 	})
 }
 
-// hasReadableKey reports whether a counter says whose it is. That of an address does not. Nor does a name from before the
-// bucket was reported, which only keeps the calendar of an override.
+// hasReadableKey reports whether a counter's key names its customer. The key of an address does not. Nor does a name from
+// before the bucket was reported, which only keeps the calendar of an override.
 func hasReadableKey(c *engine.Count) bool {
 	if slices.Contains(c.Bucket.Parts(), policy.KeyCaller) {
 		return c.Key.Value(names.Account) != ""

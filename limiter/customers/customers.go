@@ -4,7 +4,7 @@
 // Other programs may not rely on this package: any release may change it.
 //
 // It reads and writes the cluster's records and blocks itself, but reaches counters only through package engine.
-// A decision calls nothing here but [Service.NoteRefusal].
+// A decision calls nothing here but [Service.NoteRefusal] and [Service.NoteShadowRefusal].
 package customers
 
 import (
@@ -22,7 +22,7 @@ import (
 // Service answers the operators of one node. It is safe for concurrent use. Package limiter forwards to some of its
 // methods, and documents those for programs.
 type Service struct {
-	History   *history.Log // names customers by [Service.SubjectHash]
+	History   *history.Log // History records the changes to customers, whom it names by [Service.SubjectHash].
 	Previewer *preview.Previewer
 
 	// ShowsAccounts lets operators see the accounts of refused and busy callers, instead of only their hashes. The node
@@ -31,8 +31,8 @@ type Service struct {
 
 	engine        *engine.Engine
 	refusals      *refusalLog
-	shadows       *refusalLog // of limits in shadow mode, which must not displace real refusals
-	blockedParams sync.Map    // the subjects that have an override with BlockName
+	shadows       *refusalLog // shadows has the refusals of limits in shadow mode, which must not displace real refusals.
+	blockedParams sync.Map    // blockedParams has the subjects that have an override with BlockName.
 }
 
 // New returns the service of an engine. It takes part in restores, so call New before the cluster opens.
@@ -45,7 +45,7 @@ func New(e *engine.Engine) *Service {
 	return sv
 }
 
-// SetProxy says that the node is inside a proxy, unless that is nil.
+// SetProxy names the proxy that has this node inside. p is nil for a node that runs by itself.
 func (sv *Service) SetProxy(p *engine.Proxy) { sv.engine.Proxy.Store(p) }
 
 // Bounds returns how full the sets are that all nodes share.

@@ -26,16 +26,17 @@ import (
 // Question has what an operator knows about a customer's requests.
 type Question struct {
 	Subjects []Subject
-	IP       string // of a caller without an account
-	Bucket   string // if it is not empty, only this one is of interest
+	IP       string // IP is the address of a caller without an account. It is empty if it is unknown.
+	Bucket   string // Bucket restricts the question to one bucket, unless it is empty.
 }
 
 // Findings are the limits of a customer.
 type Findings struct {
-	Limits  []Standing // the fullest first
-	Omitted int        // limits that follow those in the list
+	Limits  []Standing // Limits has at most [maxStandings] limits: those of operations, and then those of buckets, the fullest first.
+	Omitted int        // Omitted counts the further limits that did not fit into Limits.
 	// Unexamined has the enforced buckets and rules in which the customer may count under a key that weir cannot know.
 	// It begins with "bearer tokens of applications" if an account has a counter for each of those.
+	// A name such as shop/* stands for all limits of a namespace for which this node has no valid file.
 	Unexamined []string
 	// Unconfirmed has the living members whose names and overrides have not arrived in time.
 	Unconfirmed []string
@@ -48,9 +49,9 @@ type examiner struct {
 	Question
 	*engine.Reader
 	engine *engine.Engine
-	routes map[*policy.Bucket][]RouteCost // the cheapest first
+	routes map[*policy.Bucket][]RouteCost // routes has the routes that list each bucket, the cheapest first.
 
-	hasRuleCounts bool
+	hasRuleCounts bool // hasRuleCounts is true once examineOperations has found a count in the rule of an operation.
 }
 
 // Standings returns the limits that [Service.Examine] finds in buckets. Each subject must be in the key of a bucket.
@@ -74,13 +75,9 @@ func (sv *Service) Examine(ctx context.Context, q Question) (Findings, error) {
 	r.routes = routeCosts(r.Policy.Policy)
 	ofOperations, unknownRules := r.examineOperations(ctx)
 	r.Subjects = slices.DeleteFunc(slices.Clone(q.Subjects), isIgnored)
-	planned, unknown := r.Policy.CountersFor(sv.engine.Keys, r.Subjects, r.IP, sv.engine.Arrival("", ""))
-	reported := slices.Values([]engine.Count(nil))
-	if slices.ContainsFunc(r.Policy.Buckets, r.searches) {
-		reported = sv.named(r.Reader, engine.Selection{Buckets: r.searches, Subjects: r.Subjects})
-	}
+	all, planned, unknown := sv.countersOf(r.Reader, &r.Question)
 	hasCount := make(map[*policy.Bucket]bool)
-	counts := engine.Only(withUnnamed(reported, planned, isSameCounter), func(c *engine.Count) bool {
+	counts := engine.Only(all, func(c *engine.Count) bool {
 		hasCount[c.Bucket] = true
 		return r.asks(c.Bucket.Name) && !r.Policy.Exempts(c.Bucket, r.IP)
 	})
@@ -105,6 +102,17 @@ func (sv *Service) Examine(ctx context.Context, q Question) (Findings, error) {
 		found.Unexamined = slices.Insert(found.Unexamined, 0, "bearer tokens of applications")
 	}
 	return found, nil
+}
+
+// countersOf yields the counters of a question in their running periods. It also returns those among them that a request
+// would lead to, and the buckets whose keys need more than the question has.
+func (sv *Service) countersOf(r *engine.Reader, q *Question) (iter.Seq[engine.Count], []policy.Counter, []*policy.Bucket) {
+	planned, unknown := r.Policy.CountersFor(sv.engine.Keys, q.Subjects, q.IP, sv.engine.Arrival("", ""))
+	reported := slices.Values([]engine.Count(nil))
+	if slices.ContainsFunc(r.Policy.Buckets, q.searches) {
+		reported = sv.named(r, engine.Selection{Buckets: q.searches, Subjects: q.Subjects})
+	}
+	return withUnnamed(reported, planned, isSameCounter), planned, unknown
 }
 
 func (q *Question) asks(bucket string) bool { return q.Bucket == "" || q.Bucket == bucket }
@@ -138,7 +146,18 @@ func (r *examiner) unexamined(unknown []*policy.Bucket, rules []string) (list []
 			list = append(list, rule.Bucket)
 		}
 	}
-	return slices.DeleteFunc(list, func(name string) bool { return !r.asks(name) })
+	list = slices.DeleteFunc(list, func(name string) bool { return !r.asks(name) })
+	if r.Bucket != "" && r.Policy.CheckAvailable(r.Bucket) != nil {
+		return []string{r.Bucket}
+	}
+	if r.Bucket != "" {
+		return list
+	}
+	var unavailable []string
+	for _, namespace := range r.Policy.UnavailableNamespaces() {
+		unavailable = append(unavailable, policy.Qualify(namespace, "*"))
+	}
+	return append(unavailable, list...)
 }
 
 // maxStandings bounds the limits of one customer, who may have one for each value of another param.
@@ -179,10 +198,11 @@ func (r *examiner) fullest(counts iter.Seq[*engine.Count]) (limits []Standing, o
 	return limits, omitted + len(kept) - len(limits)
 }
 
+// ranked is a count with what decides its place in [Findings].Limits.
 type ranked struct {
 	engine.Count
-	weight float64
-	number int // in the stream
+	weight float64 // weight is the result of [examiner.weigh]. The heaviest count is shown first.
+	number int     // number is the count's position in the stream, which orders counts of equal weight.
 }
 
 // weigh returns the spent share of a counter, plus the seconds for which it refuses.

@@ -37,7 +37,8 @@ func (sv *Service) SubjectHash(s Subject) uint64 {
 func (sv *Service) CallerOf(hash uint64) (_ policy.Caller, known bool) {
 	p := sv.engine.Policy()
 	n := 0
-	credentials := append([]string{policy.CredentialSession, policy.CredentialBot, policy.CredentialBearer, policy.CredentialAdminKey}, p.Credentials...)
+	credentials := []string{policy.CredentialSession, policy.CredentialBot, policy.CredentialBearer, policy.CredentialAdminKey}
+	credentials = append(credentials, p.AllCredentials()...)
 	var c policy.Caller
 	matches := func(account, application string) bool {
 		n++

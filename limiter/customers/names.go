@@ -38,7 +38,7 @@ func (sv *Service) CheckAPIKey(value string) *policy.FieldError {
 		return nil
 	}
 	return fieldError("params."+apikey.Param, "this proxy knows a key only by its hash, of 32 digits 0-9 and a-f; "+
-		"give the key itself with --key-stdin, as in weir why --key-stdin, or in the page's field for a key")
+		"give the key itself with --key-stdin, as in weir why --key-stdin, or in the page's search")
 }
 
 // WithKeyOfAddress adds the params.key under which weir proxy counts a visitor without a key, if the question is about one.

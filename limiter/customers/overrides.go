@@ -42,8 +42,8 @@ func (e *OverrideError) Unwrap() error { return e.Err }
 // OverridesSet is the result of setting overrides.
 type OverridesSet struct {
 	Added, Changed, Unchanged int
-	Capacity                  int // how many more overrides the cluster had room for before
-	cluster.Written               // zero after a check
+	Capacity                  int // Capacity is how many more overrides the cluster could hold before this change.
+	cluster.Written               // Written is zero after [Service.CheckOverrides], which writes nothing.
 }
 
 // SetOverrides adds or replaces overrides on all nodes. After an error nothing has changed.

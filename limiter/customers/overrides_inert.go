@@ -26,19 +26,23 @@ func OverrideChecker(p *policy.Policy) func(*Override) (inert []*policy.FieldErr
 
 // scope is what the overrides of one param, or of accounts, can change in a policy.
 type scope struct {
-	buckets, flags    []string
-	hasMonth, hasZone bool // a bucket has a period that a billing day moves, or a zone
+	buckets, flags []string // buckets names the buckets that have the param in their keys, and flags names their plans.
+	// hasMonth is true if one of the buckets has a period that a billing day moves, and hasZone if one has a period with a zone.
+	hasMonth, hasZone bool
 }
 
 // scopes compares overrides with a policy.
 type scopes struct {
 	policy  *policy.Policy
-	byParam map[string]*scope // "" for accounts
+	byParam map[string]*scope // byParam has the scope of each param that some bucket counts by. The key "" stands for accounts.
+	// lacksFiles is true if a namespace has no valid file. Its buckets may count by any param, and have any plan or period.
+	lacksFiles bool
 }
 
-// InertParts returns a function that says which parts of an override have no effect under a policy, and why.
+// InertParts returns a function that says which parts of an override have no effect under a policy, and why. It leaves out
+// those that an unavailable namespace may need.
 func InertParts(p *policy.Policy) func(*Override) []*policy.FieldError {
-	all := scopes{p, make(map[string]*scope)}
+	all := scopes{policy: p, byParam: make(map[string]*scope), lacksFiles: p.UnavailableNamespaces() != nil}
 	for _, b := range preview.BucketsOf(p) {
 		for _, param := range b.Subjects() {
 			s := cmp.Or(all.byParam[param], new(scope))
@@ -59,6 +63,9 @@ func InertParts(p *policy.Policy) func(*Override) []*policy.FieldError {
 // inertParts returns an error for each part of the override that the policy cannot apply.
 func (all scopes) inertParts(o *Override) (errs []*policy.FieldError) {
 	part, s := subjectField(o.Subject), all.byParam[o.Subject.Param]
+	if all.lacksFiles {
+		return all.inertAmounts(cmp.Or(s, new(scope)), o)
+	}
 	if s == nil {
 		var known []string
 		for _, param := range slices.Sorted(maps.Keys(all.byParam)) {
@@ -69,23 +76,13 @@ func (all scopes) inertParts(o *Override) (errs []*policy.FieldError) {
 	for _, flag := range o.Flags {
 		switch {
 		case slices.Contains(s.flags, flag):
-		case flag != "" && flag == all.policy.BypassFlag:
+		case all.isBypassFlag(flag):
 			errs = append(errs, fieldError("flags", "%q is the bypass flag, which only a request can bring; set high limits instead", flag))
 		default:
 			errs = append(errs, fieldError("flags", "no bucket with %s in its key has the plan %.64q%s", part, flag, suggest(flag, s.flags)))
 		}
 	}
-	checkAmounts := func(field string, amounts map[string]int64) {
-		first := len(errs)
-		for name, amount := range amounts {
-			if detail := all.whyAmountIsInert(s, part, name, amount); detail != "" {
-				errs = append(errs, &policy.FieldError{Field: fmt.Sprintf("%s.%.256s", field, name), Detail: detail})
-			}
-		}
-		slices.SortFunc(errs[first:], func(a, b *policy.FieldError) int { return strings.Compare(a.Field, b.Field) })
-	}
-	checkAmounts("limits", o.Limits)
-	checkAmounts("extra", o.Extra)
+	errs = append(errs, all.inertAmounts(s, o)...)
 	if o.BillingDay != 0 && !s.hasMonth {
 		errs = append(errs, fieldError("billing_day", "no bucket with %s in its key has the period month", part))
 	}
@@ -95,16 +92,44 @@ func (all scopes) inertParts(o *Override) (errs []*policy.FieldError) {
 	return errs
 }
 
-// whyAmountIsInert says why a bucket cannot have a limit or an extra for the key part, or returns "".
-func (all scopes) whyAmountIsInert(s *scope, part, bucket string, amount int64) string {
+func (all scopes) isBypassFlag(flag string) bool {
+	for ns := range all.policy.Namespaces() {
+		if flag != "" && flag == ns.BypassFlag {
+			return true
+		}
+	}
+	return false
+}
+
+// inertAmounts returns an error for each of the override's limits and extras that its bucket cannot have.
+func (all scopes) inertAmounts(s *scope, o *Override) (errs []*policy.FieldError) {
+	check := func(field string, amounts map[string]int64) {
+		first := len(errs)
+		for name, amount := range amounts {
+			if detail := all.whyAmountIsInert(s, o.Subject, name, amount); detail != "" {
+				errs = append(errs, &policy.FieldError{Field: fmt.Sprintf("%s.%.256s", field, name), Detail: detail})
+			}
+		}
+		slices.SortFunc(errs[first:], func(a, b *policy.FieldError) int { return strings.Compare(a.Field, b.Field) })
+	}
+	check("limits", o.Limits)
+	check("extra", o.Extra)
+	return errs
+}
+
+// whyAmountIsInert says why a bucket cannot have a limit or an extra for the subject, or returns "".
+func (all scopes) whyAmountIsInert(s *scope, subject Subject, bucket string, amount int64) string {
 	b, ok := all.policy.BucketOrGlobal(bucket)
+	if !ok && all.policy.CheckAvailable(bucket) != nil {
+		return ""
+	}
 	if !ok {
 		return fmt.Sprintf("unknown bucket %.120q%s", bucket, suggest(bucket, s.buckets))
 	}
 	highest := b.MaxLimit()
 	switch {
-	case !slices.Contains(s.buckets, bucket):
-		return fmt.Sprintf("the bucket %q does not count by %s%s", bucket, part, suggestSubject(b, s))
+	case !slices.Contains(b.Subjects(), subject.Param):
+		return fmt.Sprintf("the bucket %q does not count by %s%s", bucket, subjectField(subject), suggestSubject(b, s))
 	case amount < 0 || amount > highest:
 		return fmt.Sprintf("%d is not between 0 and %d", amount, highest)
 	}

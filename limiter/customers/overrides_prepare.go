@@ -45,29 +45,29 @@ func (sv *Service) prepareOverrides(ctx context.Context, author history.Origin, 
 
 // preparation turns the overrides of one list into records.
 type preparation struct {
-	index      *override.Index
+	index      *override.Index // index has the stored overrides.
 	now        time.Time
 	inertParts func(*Override) []*policy.FieldError
 	checkName  func(Subject) *policy.FieldError
 
-	rest []Override // of the list, after the one that is being added
+	rest []Override // rest has the overrides of the list that follow the one that is being added.
 
-	// Of the overrides so far.
+	// These fields describe the overrides that have been added so far.
 	set      OverridesSet
 	subjects map[Subject]subjectState
-	keys     map[string]bool // of their records
+	keys     map[string]bool // keys has the keys of the records so far, to detect an override that the list has twice.
 }
 
 // subjectState describes the overrides that a subject has after the write.
 type subjectState struct {
-	count  int       // without a block
-	latest time.Time // of their times
+	count  int       // count is the number of the subject's overrides, not counting a block.
+	latest time.Time // latest is the latest At among the overrides. It is zero if there are none.
 
-	raised []Override // those that the list has changed so far, with their former times
+	raised []Override // raised has the stored overrides to which the list has given a later time so far, each with its former time.
 }
 
-// wouldLose reports whether a stored override has overruled one that the list has since made the latest. If it is further
-// down in the list, then the list and the stored times agree that it is the later one, as in an edited export.
+// wouldLose reports whether the stored override o has overruled one that the list has since made the latest. If o is further
+// down in the list, then the list and the stored times agree that o is the later one, as in an edited export.
 func (s *subjectState) wouldLose(o *Override) bool {
 	return slices.ContainsFunc(s.raised, func(r Override) bool { return r.At.Before(o.At) && compete(&r, o) })
 }

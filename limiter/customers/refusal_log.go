@@ -43,31 +43,34 @@ const (
 // logPage keeps the tallies apart from the records, so that it finds one quickly: an attack causes
 // many refusals of known callers.
 type logPage struct {
-	mu      sync.Mutex
+	mu      sync.Mutex // mu protects tallies and records.
 	tallies []repeats
-	records []record // with the same indexes
+	records []record // records[i] is the record whose refusals tallies[i] counts. Both are zero once they are erased.
 }
 
 // repeats identifies a record and counts its refusals.
 type repeats struct {
-	id    uint64 // hash of the reason, the bucket, the caller, the route and the address
+	id    uint64 // id is a hash of the reason, the bucket, the caller, the namespace, the route and the address.
 	count uint64
-	last  int64 // Unix nanoseconds
+	last  int64 // last is the time of the latest refusal, in Unix nanoseconds of the engine's Now.
 }
 
-// record describes equal refusals.
+// record is an entry of the log. It describes the refusals that have the same id in [repeats].
 type record struct {
 	Refusal
-	caller    uint64
-	owner     uint64         // hash of the account, whatever the credential is; otherwise the caller
-	address   uint64         // hash of the client's address, if the bucket counts by it
-	wider     uint64         // see policy.Keys.Wider
-	values    []uint64       // hashes of each value of the bucket's key
-	blockedBy uint64         // hash of the blocked param, if that has refused
-	bucket    *policy.Bucket // as it was then; nil for operations, checks and descriptors
-	check     leaky.Check    // of the latest refusal; zero without a bucket
-	chosen    PeriodChoice   // what has chosen the period and the limit of that check
-	ownLimit  bool           // the check has no bucket in the policy, and its request has brought the limit
+	caller  uint64 // caller is the hash of the caller. It is 0 if the request had no valid caller.
+	owner   uint64 // owner is the hash of the account, whatever the credential is. Without an account it is that of the caller.
+	address uint64 // address is the hash of the visitor's address if the bucket counts by it, and otherwise 0.
+	// wider is the hash of a wider block that would cover the caller: its network if it has no account, or all bearer tokens
+	// of the account if it uses one. It is 0 for other callers.
+	wider     uint64
+	values    []uint64 // values has the hashes by which a [Search] finds the record: up to maxValues of the key, and its placeholders.
+	blockedBy uint64   // blockedBy is the hash of the blocked param that has refused the latest request, or 0.
+	// bucket is the policy's bucket as it was at the latest refusal. It is nil for operations, checks and descriptors.
+	bucket   *policy.Bucket
+	check    leaky.Check  // check is the check that has refused the latest request. It is zero if no bucket has refused.
+	chosen   PeriodChoice // chosen says what has chosen the period and the limit of check.
+	ownLimit bool         // ownLimit is true if check has no bucket in the policy, and its request has brought the limit.
 }
 
 func newRefusalLog() *refusalLog { return &refusalLog{seed: maphash.MakeSeed()} }
@@ -95,6 +98,9 @@ func (l *refusalLog) add(r *Refused, at time.Time, rules *policy.Policy, keys po
 	}
 	for _, text := range [...]string{string(r.Reason), r.Bucket, r.Route, clientip.Canonical(r.From.IP)} {
 		id = id*0x9e3779b97f4a7c15 ^ maphash.String(l.seed, text)
+	}
+	if r.Namespace != "" {
+		id = id*0x9e3779b97f4a7c15 ^ maphash.String(l.seed, r.Namespace)
 	}
 	if len(r.Unlisted) > 0 {
 		id += maphash.Bytes(l.seed, r.Unlisted)
@@ -129,8 +135,8 @@ func (r *record) isOfOtherCount(c *leaky.Check) bool {
 	return c != nil && r.bucket != nil && bucketOf(c) != bucketOf(&r.check)
 }
 
-// bucketOf returns the fingerprint of a check, and the same for all its periods if they are brief. One busy key would
-// otherwise fill the log with a record for each second.
+// bucketOf returns the fingerprint of a check. If its periods are so short that [leaky.Rule.Brief] is true, all of them get
+// the same one. One busy key would otherwise fill the log with a record for each second.
 func bucketOf(c *leaky.Check) uint64 {
 	if c.Rule.Brief() {
 		return cmp.Or(c.Zoned.Fingerprint, c.Fingerprint)
@@ -203,6 +209,24 @@ func (l *refusalLog) accountOf(caller uint64) string {
 		}
 	}
 	return ""
+}
+
+// refusedName has the Account and the Params of a record.
+type refusedName struct{ account, params string }
+
+// names returns what the records say about customers in clear text.
+func (l *refusalLog) names(now time.Time) (all []refusedName) {
+	for p := range l.pages() {
+		p.mu.Lock()
+		for i, t := range p.tallies {
+			name := refusedName{p.records[i].Account, p.records[i].Params}
+			if now.UnixNano()-t.last < int64(remembered) && name != (refusedName{}) {
+				all = append(all, name)
+			}
+		}
+		p.mu.Unlock()
+	}
+	return all
 }
 
 // latest returns the records that match, the latest first.

@@ -12,16 +12,17 @@ import (
 
 // Refusal describes requests that were refused for the same reason.
 type Refusal struct {
-	Reason      engine.Reason `json:"reason"`
-	Bucket      string        `json:"bucket"`      // that refused, or operation/rule; empty if none did
-	Credential  string        `json:"credential"`  // of the account, if it is known
-	Application string        `json:"application"` // of a bearer token
-	Route       string        `json:"route"`       // empty if the request had none
-	IP          string        `json:"ip"`          // of the client, as the API server sent it
-	Count       uint64        `json:"count"`
-	First       time.Time     `json:"first"`
-	Last        time.Time     `json:"last"`
-	RetryAfter  float64       `json:"retry_after"` // seconds for which such a request would be refused now
+	Reason engine.Reason `json:"reason"`
+	// Bucket names the bucket that refused, or a rule as operation/rule. It is empty if neither did.
+	Bucket      string    `json:"bucket"`
+	Credential  string    `json:"credential"`  // Credential is the kind of the account's credential, if that is known.
+	Application string    `json:"application"` // Application is the application of a bearer token.
+	Route       string    `json:"route"`       // Route is empty if the request had none.
+	IP          string    `json:"ip"`          // IP is the visitor's address that the API server sent, in canonical form.
+	Count       uint64    `json:"count"`
+	First       time.Time `json:"first"`
+	Last        time.Time `json:"last"`
+	RetryAfter  float64   `json:"retry_after"` // RetryAfter is the number of seconds for which such a request would be refused now.
 
 	// BlockedUntil is the end of the penalty that the bucket's block_for has started, if one lasts.
 	BlockedUntil time.Time `json:"blocked_until,omitzero"`
@@ -46,17 +47,21 @@ type Refusal struct {
 	Shadow     bool   `json:"shadow,omitzero"`
 	CallerHash string `json:"caller_hash,omitzero"`
 
+	// Namespace is that of the request. It is empty for the default one.
+	Namespace string `json:"namespace,omitzero"`
+
 	// Account is empty unless the node that has refused shows accounts.
 	Account string `json:"account,omitzero"`
 }
 
 // Search selects refusals by their bucket. An empty field selects all.
 type Search struct {
-	Bucket string   `json:"bucket"`
-	Values []uint64 `json:"values"` // the bucket's key has all of them, or some and no others
+	Bucket string `json:"bucket"`
+	// Values has hashes of values. A bucket's key matches if it has all of them, or some of them and no others.
+	Values []uint64 `json:"values"`
 
-	Caller uint64 `json:"caller,omitzero"` // the hash of a caller, an owner or an address
-	Shadow bool   `json:"shadow,omitzero"` // select what shadow mode has left out, instead of real refusals
+	Caller uint64 `json:"caller,omitzero"` // Caller is the hash of a caller, an owner or an address.
+	Shadow bool   `json:"shadow,omitzero"` // Shadow selects the refusals that shadow mode has left out, instead of real ones.
 }
 
 func (s Search) matches(r *record) bool {

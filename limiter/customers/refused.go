@@ -16,22 +16,24 @@ import (
 	"weir/policy"
 )
 
-// Refused is a request that has just been refused. Its texts may change after [Service.NoteRefusal].
+// Refused is a request that has just been refused. The log copies what it keeps, so the request's strings may
+// change after [Service.NoteRefusal].
 type Refused struct {
 	Reason     engine.Reason
+	Namespace  string // Namespace is that of the request. It is empty for the default one.
 	Route      string
-	Unlisted   []byte // the shape of a route that falls to "*"; it replaces Route unless it is empty
+	Unlisted   []byte // Unlisted is the shape of a route that falls to "*". It replaces Route unless it is empty.
 	Credential string
 	From       *policy.Caller
-	Caller     uint64 // its hash, which covers account, credential and application; the log computes it if it is 0
+	Caller     uint64 // Caller is the hash of From, which covers account, credential and application. The log computes it if it is 0.
 
-	// Only if a bucket has refused.
+	// These fields are set only if a bucket has refused.
 	Bucket   string
-	OfPolicy *policy.Bucket // nil for operations, checks and descriptors
+	OfPolicy *policy.Bucket // OfPolicy is the policy's bucket. It is nil for operations, checks and descriptors.
 	Check    *leaky.Check
 	Chosen   PeriodChoice
-	OwnLimit bool           // the bucket is not in the policy, and the request has brought its limit
-	Values   []policy.Entry // of its key, besides the caller
+	OwnLimit bool           // OwnLimit is true if the bucket is not in the policy, and the request has brought its limit.
+	Values   []policy.Entry // Values has the values in the bucket's key, besides the caller.
 
 	// Params has the values of the placeholders in the name of OfPolicy. They may be secrets, so they stay hashes.
 	Params policy.Params
@@ -39,20 +41,20 @@ type Refused struct {
 	// BlockedAmong has the params of the request if an operator has blocked one of them.
 	BlockedAmong policy.Params
 
-	showsAccount bool             // the record keeps it
-	blockedBy    uint64           // the hash of that param
-	parts        []policy.KeyPart // of the key; nil for checks and descriptors
+	showsAccount bool             // showsAccount is true if the record may keep the account in clear text.
+	blockedBy    uint64           // blockedBy is the hash of the blocked param in BlockedAmong, or 0.
+	parts        []policy.KeyPart // parts has the parts of the key. It is nil for checks and descriptors.
 }
 
 // PeriodChoice is what has chosen the period and the limit of a request.
 type PeriodChoice struct {
-	At         int64 // Unix seconds
+	At         int64 // At is the time of the request, in Unix seconds.
 	BillingDay int
 	Claim      policy.Claim
 
-	// Only if the period has a name.
-	Key  uint64 // the fingerprint of its counter
-	Ends int64  // Unix seconds
+	// These fields are set only if the period has a name.
+	Key  uint64 // Key is the fingerprint of the period's counter.
+	Ends int64  // Ends is the end of the period, in Unix seconds.
 }
 
 // SetKey notes the key of a bucket or an operation's rule, and the params that it names.
@@ -92,11 +94,16 @@ func (r *Refused) fills(p *policy.Policy, placeholder string) bool {
 	if r.Route == "" {
 		return true
 	}
-	route, ok := p.Route(r.Route)
+	ns, err := p.In(r.Namespace)
+	if err != nil {
+		return false
+	}
+	route, ok := ns.Route(r.Route)
 	return ok && route.HasParam(placeholder)
 }
 
-// params returns the values that may be kept as text, see [Refusal].
+// params returns the key's values in the form of a URL's query, for [Refusal].Params. It returns "" if they are long, if one
+// may be an e-mail address, or if they are those of a check or a descriptor.
 func (r *Refused) params() string {
 	var pairs []string
 	for _, v := range r.Values {
@@ -156,5 +163,6 @@ func (r *Refused) record(at time.Time, rules *policy.Policy, keys policy.Keys) r
 	return record{caller: r.Caller, address: address, wider: wider, values: values, owner: rules.Owner(keys, r.From), Refusal: Refusal{
 		Reason: r.Reason, Bucket: r.Bucket, Route: strings.Clone(cmp.Or(string(r.Unlisted), r.Route)), IP: strings.Clone(ip), First: at,
 		Credential: strings.Clone(r.Credential), Application: strings.Clone(r.From.Application), Params: r.params(), Account: account,
+		Namespace: r.Namespace,
 	}}
 }

@@ -14,8 +14,8 @@ import (
 	"weir/policy"
 )
 
-// restorer gets from the cluster the note of a backup, which has its calendars and former windows, and the names that
-// a restore brings.
+// restorer is the limiter's part in backups and restores. The cluster gives it the note of a backup, which has the backup's
+// calendars and former windows, and the names that a restore brings.
 type restorer struct{ *Service }
 
 func (sv restorer) MergeNote(note string) string {
@@ -26,7 +26,7 @@ func (sv restorer) MergeNote(note string) string {
 // Backlogs returns what a backup must wait for.
 func (sv restorer) Backlogs() []records.Backlog { return sv.engine.Backlogs() }
 
-// CheckNote returns a warning for each bucket with a period whose counts a restore cannot add up.
+// CheckNote returns a warning for each period or long quota whose counts a restore cannot add up.
 func (sv restorer) CheckNote(ctx context.Context, note string) (warnings []string) {
 	own, now := sv.engine.Policy(), sv.engine.Now()
 	saved, merged := own.AfterWindows(note), own.WithSaved(note, now)

@@ -2,6 +2,7 @@ package customers
 
 import (
 	"cmp"
+	"net/url"
 	"slices"
 	"strings"
 	"unicode"
@@ -14,8 +15,8 @@ import (
 )
 
 // Customers returns up to limit subjects whose value contains the text, whatever its letter case and accents: those with a
-// name or an override. Values that equal the text come first.
-func (sv *Service) Customers(text string, limit int) (subjects []Subject) {
+// name or an override, and those among others. Values that equal the text come first.
+func (sv *Service) Customers(text string, limit int, others ...Subject) []Subject {
 	s := search{text: fold(text), limit: limit}
 	for known := range sv.engine.Names.All() {
 		for param, value := range names.KeyOf(known).Subjects() {
@@ -25,10 +26,27 @@ func (sv *Service) Customers(text string, limit int) (subjects []Subject) {
 	for subject := range sv.engine.Overrides.All(sv.engine.Now().UnixNano()) {
 		s.consider(subject)
 	}
-	for _, m := range s.found {
-		subjects = append(subjects, m.Subject)
+	for _, subject := range others {
+		s.consider(subject)
 	}
-	return subjects
+	return s.subjects()
+}
+
+// RefusedCustomers is like [Service.Customers] for the subjects in this node's refusals of the last ten minutes.
+func (sv *Service) RefusedCustomers(text string, limit int) []Subject {
+	s := search{text: fold(text), limit: limit}
+	for _, r := range sv.refusals.names(sv.engine.Now()) {
+		if r.account != "" {
+			s.consider(Subject{Value: r.account})
+		}
+		params, _ := url.ParseQuery(r.params) // this node has encoded it
+		for name := range params {
+			if value := params.Get(name); value != "" {
+				s.consider(Subject{Param: name, Value: value})
+			}
+		}
+	}
+	return s.subjects()
 }
 
 // fold returns a text in lower case, and without accents.
@@ -46,16 +64,16 @@ func fold(text string) string {
 
 // search keeps the first subjects that contain a text.
 type search struct {
-	text  string // folded
+	text  string // text is what a value must contain, after [fold].
 	limit int
 
 	pacer fair.Pacer
-	found []match
+	found []match // found has the best matches so far, at most limit, sorted and without repetitions.
 }
 
 type match struct {
 	Subject
-	rank int // 0 if the whole value matches, or else 1
+	rank int // rank is 0 if the whole value matches, and otherwise 1.
 }
 
 func (s *search) consider(subject Subject) {
@@ -72,6 +90,13 @@ func (s *search) consider(subject Subject) {
 	if !known && at < s.limit {
 		s.found = slices.Insert(s.found, at, m)[:min(len(s.found)+1, s.limit)]
 	}
+}
+
+func (s *search) subjects() (subjects []Subject) {
+	for _, m := range s.found {
+		subjects = append(subjects, m.Subject)
+	}
+	return subjects
 }
 
 func (m match) compare(other match) int {

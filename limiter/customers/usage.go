@@ -22,24 +22,24 @@ type Usage struct {
 	Key    map[string]string `json:"key"`
 	Used   int64             `json:"used"`
 	Limit  int64             `json:"limit"`
-	Starts time.Time         `json:"starts,omitzero"` // of its period
-	Ends   time.Time         `json:"ends,omitzero"`   // when the whole limit is back
+	Starts time.Time         `json:"starts,omitzero"` // Starts is the start of the count's period, if it has one.
+	Ends   time.Time         `json:"ends,omitzero"`   // Ends is when the whole limit is back.
 
 	// Unlimited means that the customer's plan is unlimited. Limit is then the highest that the bucket can have.
 	Unlimited bool `json:"unlimited,omitzero"`
-	// Plan is the customer's flag in this bucket, see [policy.Policy.FlagOf]. Only a [UsageList] sets it.
+	// Plan is the customer's flag in this bucket, as [policy.Policy.FlagOf] finds it. Only a [UsageList] sets it.
 	Plan string `json:"plan,omitzero"`
 }
 
 // UsageQuery selects counts of reported buckets. The zero query selects all running periods.
 type UsageQuery struct {
 	Bucket   string
-	Subjects []Subject // the key has all of them
-	Previous bool      // the period before the running one
-	Above    float64   // at least so many percent of the limit
+	Subjects []Subject // Subjects selects the counts whose key has all of these subjects.
+	Previous bool      // Previous selects the period before the running one.
+	Above    float64   // Above selects the counts that have reached at least this percentage of their limit.
 
-	Top    int        // if positive, the list keeps only so many counts, which bounds its memory
-	Except *UsageList // leaves out the counters of this list, to read those that it has omitted
+	Top    int        // Top, if positive, is how many of the fullest counts the list keeps, which bounds its memory.
+	Except *UsageList // Except is an earlier list whose counters are left out, to read those that it has omitted. It may be nil.
 }
 
 // Usage lists the counts of reported buckets. It reads each count from its holder.
@@ -86,6 +86,10 @@ func (sv *Service) Usage(ctx context.Context, q UsageQuery) (*UsageList, error) 
 	list.mayLack(r.Lacks)
 	if list.Waiting == 0 {
 		list.mayLack(sv.engine.LearnGaps(ctx))
+	}
+	if q.Bucket == "" {
+		list.Unavailable = r.Policy.UnavailableNamespaces()
+		list.Waiting += len(list.Unavailable)
 	}
 	for _, b := range r.Policy.Buckets {
 		if q.needsNamesOf(b) && sv.engine.IsReportedLate(b, q.Previous) {
@@ -177,6 +181,12 @@ func (q *UsageQuery) room(counters int) int {
 }
 
 func checkUsage(p *policy.Policy, q UsageQuery) error {
+	if err := p.CheckAvailable(q.Bucket); err != nil {
+		return err
+	}
+	if q.Bucket == "" && p.UnavailableNamespaces() != nil { // those may report what no other does, and the list will say so
+		return checkKeys(q.Subjects)
+	}
 	var all, reported []string
 	var buckets []*policy.Bucket
 	for _, b := range p.Buckets {
@@ -200,6 +210,16 @@ func checkUsage(p *policy.Policy, q UsageQuery) error {
 	return checkSubjects(buckets, q.Subjects, "reported bucket")
 }
 
+// checkKeys returns an error if no request can have one of the subjects.
+func checkKeys(subjects []Subject) error {
+	for _, s := range subjects {
+		if err := checkKey(s, ""); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // checkSubjects returns an error if one of the subjects is in the key of no bucket.
 func checkSubjects(buckets []*policy.Bucket, subjects []Subject, noun string) error {
 	var known []string
@@ -210,10 +230,10 @@ func checkSubjects(buckets []*policy.Bucket, subjects []Subject, noun string) er
 			}
 		}
 	}
+	if err := checkKeys(subjects); err != nil {
+		return err
+	}
 	for _, s := range subjects {
-		if err := checkKey(s, ""); err != nil {
-			return err
-		}
 		if field := subjectField(s); !slices.Contains(known, field) {
 			return fieldError(field, "no %s counts by %s%s", noun, field, suggest(field, known))
 		}

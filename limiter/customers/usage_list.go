@@ -22,35 +22,40 @@ import (
 
 // UsageList has counts, the fullest first. It takes 48 bytes for each.
 type UsageList struct {
-	Unread  int // counts that no holder has answered for; the list lacks them
-	Waiting int // names that have no record yet, and dropped counts that may have had one; the list may lack them
-	Omitted int // counts after the [UsageQuery].Top fullest
+	Unread  int // Unread is the number of counts for which no holder has answered. The list lacks them.
+	Waiting int // Waiting counts the names that have no record yet, and the dropped counts that may have had one. The list may lack them.
+	Omitted int // Omitted is the number of counts after the [UsageQuery].Top fullest.
 
 	// Unconfirmed has the living members whose names have not arrived in time. Each adds one to Waiting.
 	Unconfirmed []string
+
+	// Unavailable has the namespaces for which this node has no valid file, so that the list lacks their buckets. Each adds
+	// one to Waiting.
+	Unavailable []string
 
 	// ReportedLate has the buckets that may lack customers, because the period may have begun before report was added.
 	ReportedLate []string
 
 	policy    *policy.Policy
 	overrides *override.Index
-	ended     map[Subject][]records.Record // of overrides that previous periods may have had
-	read      time.Time
-	rows      []usageRow
-	parts     []string // sorted
+	// ended has the records of expired overrides that previous periods may have had. It is nil for a list of running periods.
+	ended map[Subject][]records.Record
+	read  time.Time // read is when the reading of the counts began, by the engine's Now.
+	rows  []usageRow
+	parts []string // parts has the sorted names of the parts of the keys.
 }
 
 type usageRow struct {
 	name        names.Name
-	fingerprint uint64 // of the name, which sorting need not load
+	fingerprint uint64 // fingerprint is that of name, so that sorting need not load the name.
 	used, limit int64
 	unlimited   bool
 }
 
 // UsagePosition is a place in a [UsageList]. It also has a meaning in a later list.
 type UsagePosition struct {
-	Share float64 // of the limit
-	Key   uint64
+	Share float64 // Share is the used fraction of the limit. It is 1 for a ban.
+	Key   uint64  // Key is the fingerprint of the counter, which orders equal shares.
 }
 
 func (r *usageRow) share() float64 {

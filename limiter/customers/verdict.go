@@ -14,8 +14,8 @@ import (
 // command and the status page only put it into words.
 type Verdict struct {
 	State    State      `json:"state"`
-	Limits   []Standing `json:"limits"`   // that refuse, or may do so
-	Refusals []Refusal  `json:"refusals"` // that would recur, unless one of the Limits stands for them
+	Limits   []Standing `json:"limits"`   // Limits has the limits that refuse, or may do so.
+	Refusals []Refusal  `json:"refusals"` // Refusals has the refusals that would recur, unless one of the Limits stands for them.
 }
 
 // State is the essence of a [Verdict].

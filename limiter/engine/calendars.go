@@ -114,8 +114,8 @@ func (e *Engine) dissenters() []ring.Member {
 
 // peerCalendars are the answers of other nodes.
 type peerCalendars struct {
-	books    []calendar.Book
-	complete bool // every member with another policy has answered
+	books    []calendar.Book // books has the calendars of each node that has answered.
+	complete bool            // complete is true if every member with another policy has answered.
 }
 
 // exchangeCalendars sends this node's book to all others, and returns theirs.

@@ -12,9 +12,9 @@ import (
 // PolicyEdit tells operators what an edit of the policy does to the counts of a bucket.
 type PolicyEdit struct {
 	Kind   EditKind
-	Bucket string    // or the label of a rule
-	Text   string    // continues the name of the bucket
-	At     time.Time // when this node made the edit, or learned of it
+	Bucket string    // Bucket is the name of a bucket, or the label of a rule.
+	Text   string    // Text continues a sentence that begins with Bucket.
+	At     time.Time // At is when this node made the edit or learned of it, by the wall clock.
 }
 
 // EditKind says what happens to the counts.
@@ -31,8 +31,7 @@ const (
 	maxEdits  = 1000
 )
 
-// Edits returns the edits of the last hour, the oldest first. Of those about the calendar of a bucket it
-// returns only the latest.
+// Edits returns the edits of the last hour, the oldest first. Of the edits of one bucket's calendar, it returns only the latest.
 func (e *Engine) Edits() []PolicyEdit {
 	e.changing.Lock()
 	defer e.changing.Unlock()

@@ -30,8 +30,8 @@ import (
 type Config struct {
 	Keys     policy.Keys
 	Cluster  *cluster.Cluster
-	NewStore func() txn.Store // through which transactions reach the cluster
-	Now      func() time.Time // the wall clock
+	NewStore func() txn.Store // NewStore returns a store through which transactions reach the cluster.
+	Now      func() time.Time // Now is the wall clock.
 	Log      *slog.Logger
 
 	// Edited is called after a new policy, and after an edit of a calendar by any node. It must not change the policy.
@@ -42,32 +42,43 @@ type Config struct {
 type Engine struct {
 	Config
 
-	// The indexes follow the cluster's records. Other packages only read them.
+	// Overrides and Names follow the cluster's records. Other packages only read them.
 	Overrides override.Index
 	Names     names.Index
 
 	Reloads Reloads
 
-	waiting waitingNames
-	sweeps  sweeps
-	doubts  doubts
-	drops   drops
-	gaps    sync.Map // of gap, by the key of its record
-	noted   sync.Map // the keys of the gaps whose records are on their way
+	waiting waitingNames // waiting has the names without a record, whose counts this node has yet to look at.
+	churns  churns       // churns has the names that have changed lately, so that frequent writes can be postponed.
+	sweeps  sweeps       // sweeps says when this node next looks for unused names.
+	doubts  doubts       // doubts says when a count of 0 could last be false.
+	drops   drops        // drops has the counts that this node has dropped, until it has looked up their names.
+	gaps    sync.Map     // gaps maps the key of each gap's record to the gap.
+	noted   sync.Map     // noted has the keys of the gaps whose records this node has queued, but not yet seen.
 
-	losses      lossWatch // only for TidyNames
-	unlisted    sync.Map  // of time.Time, by bucket; see UnlistedUntil
-	lateReports sync.Map  // of time.Time, by the key of the record; see IsReportedLate
+	losses lossWatch // losses follows the lost counts. Only TidyNames uses it, so it has no lock.
 
-	executors sync.Pool // of *txn.Executor
-	store     txn.Store // only for Lacks; each executor has its own
-	inForce   atomic.Pointer[InForce]
+	// unlisted maps a newly reported bucket's name to the time.Time until which it may have running counts without names.
+	unlisted sync.Map
+	// lateReports maps the key of each record about a late report to the time.Time at which it expires. See [Engine.IsReportedLate].
+	lateReports sync.Map
 
-	Proxy atomic.Pointer[Proxy] // nil unless the node is inside one
+	replacements sync.Map // replacements maps the key of each record about a replaced quota to its replacement.
+	lostRecords  lostRecords
+	gapRecords   gapRecords
+	misdirected  misdirected
 
-	changing sync.Mutex   // guards stores to inForce, and the fields below
-	edits    []PolicyEdit // the oldest first
-	compared time.Time    // when the calendars were last learned or compared; zero before
+	executors sync.Pool               // executors has idle values of *txn.Executor.
+	store     txn.Store               // store serves only calls of Lacks. Each executor has a store of its own.
+	inForce   atomic.Pointer[InForce] // inForce is the policy in force, for the default namespace. It is never nil.
+
+	Proxy atomic.Pointer[Proxy] // Proxy is nil unless the node runs inside weir proxy.
+
+	changing sync.Mutex   // changing protects the fields below, and is held for each store to inForce.
+	edits    []PolicyEdit // edits has the latest edits of the policy, at most maxEdits and the oldest first.
+
+	// compared is when the calendars were last learned or compared, by the wall clock. It is zero until LearnCalendars ends.
+	compared time.Time
 }
 
 // New returns an engine with a policy in force. It answers the queries of other nodes, so call New before the cluster opens.
@@ -75,14 +86,14 @@ func New(p *policy.Policy, config Config) *Engine {
 	e := &Engine{Config: config, store: config.NewStore()}
 	e.executors.New = func() any { return txn.NewExecutor(e.NewStore()) }
 	e.inForce.Store(newInForce(p, nil))
+	e.waiting.note = e.Cluster.RecordSync().Note
+	e.waiting.gaps = make(map[string]*sharedGap)
 	e.losses = newLossWatch(p, e.Now())
 	e.Names.SetMemory(e.Cluster.Records().Memory().Own())
 	e.watchNames()
 	e.watchDrops()
 	e.watchOverrides()
-	for _, b := range p.NewlyReported() {
-		e.noteReported(b, e.Now())
-	}
+	e.noteNewlyReported()
 	e.Cluster.Room().SetOnFull(p.OnFull)
 	calendarsQuery.Handle(e.Cluster, e.answerCalendars)
 	digestQuery.Handle(e.Cluster, e.answerDigest)

@@ -23,18 +23,21 @@ func CountsEnd(p *policy.Policy, at time.Time) time.Time {
 	for _, b := range p.Buckets {
 		if b.Period.IsZero() {
 			longest = max(longest, min(b.Window(), time.Hour))
-		} else {
-			longest = max(longest, b.Period.End(at).Sub(at))
 		}
+	}
+	for _, period := range p.Periods() {
+		longest = max(longest, period.End(at).Sub(at))
 	}
 	return at.Add(longest)
 }
 
 // lossWatch is the state of [Engine.watchLosses].
 type lossWatch struct {
-	absence cluster.Loss // the wait for members, which can begin only when the node starts
-	missing cluster.Loss // at the last call
-	noted   time.Time    // the end of the last loss that has left its gaps
+	// absence treats the wait for members that have not returned as a loss. That wait can begin only when the node starts. absence is
+	// zero once no member is absent.
+	absence cluster.Loss
+	missing cluster.Loss // missing is the cluster's loss plus absence, as of the last call. It is zero if no counts were missing.
+	noted   time.Time    // noted is the end of the last loss whose gaps were recorded, or zero.
 }
 
 func newLossWatch(p *policy.Policy, now time.Time) lossWatch {
@@ -69,6 +72,11 @@ func (e *Engine) noteGapsAt(ctx context.Context, at time.Time) {
 	for _, b := range r.Policy.Buckets { // the names may be lost, too
 		if b.Report {
 			e.noteGap(r.Policy.Policy, b, r.Policy.PeriodEnd(b, 0, at).Unix(), 0)
+		}
+	}
+	for _, q := range r.Policy.DormantQuotas() {
+		if q.Report {
+			e.noteDormantGap(&q, q.Period.End(at).Unix())
 		}
 	}
 	for c := range r.Reported(Selection{}) { // customers may have billing days and zones

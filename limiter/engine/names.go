@@ -24,7 +24,8 @@ package engine
 // lost or a restore runs.
 //
 // A node that crashes loses its waiting names, and those of its last tenth of a second, or of the last second if all
-// nodes crash at once. Such customers keep their counts, and are listed from their next request on.
+// nodes crash at once. Such customers keep their counts, and are listed from their next request on. If a name with a
+// count had waited for some seconds, the crash leaves a gap.
 
 import (
 	"context"
@@ -38,17 +39,17 @@ import (
 )
 
 func (e *Engine) watchNames() {
+	e.gapRecords.keys = make(map[string]bool)
+	e.churns.byPeriod = make(map[periodID]*churn)
 	e.Cluster.Records().Watch(records.Names, func(batch []records.Record) {
 		for _, r := range batch {
 			switch {
-			case strings.HasPrefix(r.Key, unlistedPrefix):
-				e.watchUnlisted(r)
-			case strings.HasPrefix(r.Key, lateReportPrefix):
-				e.watchLateReport(r)
 			case strings.HasPrefix(r.Key, gapPrefix):
-				e.watchGap(r)
+				e.watchGapRecord(r)
 			case !r.Removed:
-				e.Names.Set(r.Key, names.Name(r.Value))
+				if n := names.Name(r.Value); e.Names.Set(r.Key, n) {
+					e.noteChange(n)
+				}
 				e.waiting.noteRecord(r.Key)
 			default:
 				removed := e.Names.Delete(r.Key)
@@ -65,10 +66,31 @@ func (e *Engine) watchNames() {
 	})
 }
 
+// watchGapRecord follows a record that lies among the names, and says what lists or counts lack. All their keys begin with
+// the gapPrefix, so that a node takes none for a name, even of a kind that it does not know.
+func (e *Engine) watchGapRecord(r records.Record) {
+	e.gapRecords.watch(r)
+	switch {
+	case strings.HasPrefix(r.Key, unlistedPrefix):
+		e.watchUnlisted(r)
+	case strings.HasPrefix(r.Key, lateReportPrefix):
+		e.watchLateReport(r)
+	case strings.HasPrefix(r.Key, replacementPrefix):
+		e.watchReplacement(r)
+	case strings.HasPrefix(r.Key, lostRecordsPrefix):
+		e.watchLostRecords(r)
+	default:
+		e.watchGap(r)
+	}
+}
+
 // RecordName records the name of a period in which a request has counted. It asks no other node.
 func (e *Engine) RecordName(s *policy.PeriodStep, n names.Name, expires, now time.Time) {
 	if !s.Recorded && e.mustWait(s) {
 		e.wait(n, isNew)
+		return
+	}
+	if s.Recorded && e.postponeName(n, expires, now) {
 		return
 	}
 	if e.Names.MayWrite(n, now.Unix()) && !e.noteName(n, expires) {
@@ -112,7 +134,10 @@ func expiryOf(b *policy.Bucket, n names.Name) time.Time {
 func (e *Engine) TidyNames(ctx context.Context) {
 	e.lookUpDrops(ctx)
 	e.watchLosses(ctx)
+	e.ReviewLostRecords()
+	e.forgetChurns()
 	e.sweepNames(ctx)
+	e.waiting.renewGaps()
 	began := time.Now()
 	if began.Before(e.waiting.restsUntil) {
 		return
@@ -129,13 +154,14 @@ func (e *Engine) SettleNames(ctx context.Context) {
 	e.lookUpDrops(ctx)
 	e.admitNames(ctx, e.waiting.list())
 	e.endWaiting()
+	e.endChurns()
 	if e.reports() {
 		e.Cluster.FlushNotes(ctx) // the node then hands over what has not arrived
 	}
 }
 
-// endWaiting records the names that still wait, or else gaps. While counts of 0 are in doubt, a stranger's name looks
-// like a customer's, and no sweep frees capacity. So the names then exceed their bound, until the next sweep.
+// endWaiting records the names that still wait, or else gaps. While a count of 0 may be false, a stranger's name looks like a
+// customer's, and no sweep frees capacity. So the names then exceed their bound, until the next sweep.
 func (e *Engine) endWaiting() {
 	mayExceed := e.isUnsettled() && !e.tableIsFull()
 	for _, w := range e.waiting.list() {

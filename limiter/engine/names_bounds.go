@@ -1,6 +1,11 @@
 package engine
 
-import "weir/internal/records"
+import (
+	"strings"
+	"sync/atomic"
+
+	"weir/internal/records"
+)
 
 // MaxNames is the number of counters beyond which new customers get no names.
 const MaxNames = 1 << 20
@@ -22,12 +27,41 @@ func (e *Engine) MostNameBytes() int { return NameShare(e.Cluster.Records().Memo
 // MostCustomers returns how many customers can have two names of the average size, so that a flood leaves room for the
 // next period. It is at most [MaxNames], and the node's capacity for buckets.
 func (e *Engine) MostCustomers() int {
-	fitting := e.MostNameBytes() / 2 / averageName(e.Cluster.Records().Size(records.Names))
+	fitting := e.MostNameBytes() / 2 / averageName(e.sizeOfNames())
 	most := min(max(fitting, 1), MaxNames)
 	if capacity := e.Cluster.Room().Capacity(); capacity > 0 {
 		return int(min(int64(most), capacity))
 	}
 	return most
+}
+
+// sizeOfNames returns the size of the table of names without its few gap records. Those must neither make the average name
+// seem shorter, nor take the room that is kept for the next name of each known customer.
+func (e *Engine) sizeOfNames() records.Size {
+	size := e.Cluster.Records().Size(records.Names)
+	size.Records -= int(e.gapRecords.count.Load())
+	size.Bytes -= int(e.gapRecords.bytes.Load())
+	return size
+}
+
+// gapRecords measures the records whose keys begin with the gapPrefix.
+type gapRecords struct {
+	keys         map[string]bool // keys has the key of each such record. Only the watcher of the names uses it, so it has no lock.
+	count, bytes atomic.Int64    // count and bytes are the number and the size of these records. Any goroutine may read them.
+}
+
+func (g *gapRecords) watch(r records.Record) {
+	const overhead = 48 // see [records.Size]
+	size := int64(len(r.Key) + overhead)
+	switch isKnown := g.keys[r.Key]; {
+	case isKnown && r.Removed:
+		delete(g.keys, r.Key)
+		g.bytes.Add(-size)
+	case !isKnown && !r.Removed:
+		g.keys[strings.Clone(r.Key)] = true
+		g.bytes.Add(size)
+	}
+	g.count.Store(int64(len(g.keys)))
 }
 
 // averageName returns the bytes of the average name in a table, or 1 if it has none.
@@ -39,7 +73,7 @@ func averageName(table records.Size) int {
 // roomForNames returns how many further names of the average size fit beside so many other bytes. It can be negative.
 func (e *Engine) roomForNames(besides int) int {
 	set := e.Cluster.Records()
-	size := set.Size(records.Names)
+	size := e.sizeOfNames()
 	byBytes := (e.MostNameBytes() - records.MaxEntry - size.Bytes - besides) / averageName(size)
 	return min(set.Bound(records.Names).Records-size.Records, byBytes)
 }

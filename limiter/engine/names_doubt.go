@@ -23,13 +23,15 @@ const (
 	byOperator asker = true  // a purge, which also works while members are away
 )
 
-// doubts remembers when a count of 0 could last be false.
+// doubts remembers when a count of 0 could last be false. A doubt is any reason to fear that: a member joins, is away, is slow or
+// has a bad file, or counts are lost, dropped or being restored. During a doubt, a customer's name can look unused.
 type doubts struct {
-	mu   sync.Mutex
-	view *ring.View // at the last look
-	last time.Time
+	mu   sync.Mutex // mu protects the fields below.
+	view *ring.View // view is the view at the last call of viewHasChanged, or nil before the first.
+	last time.Time  // last is when the node last found a doubt, by time.Now. It is zero if the node has found none.
 }
 
+// raise notes that there is a doubt now.
 func (d *doubts) raise() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -83,6 +85,7 @@ func (e *Engine) isUnsettled() bool {
 	return time.Since(e.doubts.latest()) < mergeTime
 }
 
+// askForDoubts asks all members why a count of 0 may be false. It returns "" if none has a reason.
 func (e *Engine) askForDoubts(ctx context.Context) (why string) {
 	if pending, silent := e.settleDrops(ctx); pending+silent > 0 {
 		return "a count may have been dropped"

@@ -10,29 +10,41 @@ import (
 	"weir/internal/records"
 	"weir/internal/records/names"
 	"weir/policy"
+	"weir/ring"
 )
 
 // The record of a gap lies among the names. Its key has the end of the period and the name of the bucket.
 // It expires when the next period ends.
+//
+// Names that wait are only in their node's memory. So while a customer's name waits, the node keeps a provisional gap,
+// whose key also names the node and its boot number. That gap counts only when the process is gone.
 const (
-	gapPrefix = "weir usage gap "
-	gapKey    = gapPrefix + "%d %q"
+	gapPrefix         = "weir usage gap "
+	gapKey            = gapPrefix + "%d %q"
+	provisionalGapKey = gapKey + " unless run %d of %q lives"
 )
 
 // gap says that the list of a period lacks a customer, or some of its units.
 type gap struct {
 	bucket string
-	ends   int64 // in Unix seconds
+	ends   int64 // ends is the end of the period, in Unix seconds.
+
+	// member and boot name the process whose waiting names a provisional gap stands for. member is empty in other gaps.
+	member string
+	boot   uint64
 }
 
 // NoteGap records that the list of a name's period lacks the name, or some of its units. It asks no other node.
 func (e *Engine) NoteGap(n names.Name) {
 	p := e.Policy()
 	b := p.BucketOf(n)
-	if b == nil || !b.Report {
+	if b == nil {
+		e.noteDormantGap(dormantQuotaOf(p.DormantQuotas(), n), n.Ends())
 		return
 	}
-	e.noteGap(p, b, p.Ends(b, n), n.Fields().Day)
+	if b.Report {
+		e.noteGap(p, b, p.Ends(b, n), n.Fields().Day)
+	}
 }
 
 // noteGap records a gap in the period with that end, unless the next one has ended, too.
@@ -41,7 +53,11 @@ func (e *Engine) noteGap(p *policy.Policy, b *policy.Bucket, ends int64, billing
 	if _, known := e.gaps.Load(key); known {
 		return
 	}
-	expires := p.PeriodEnd(b, billingDay, time.Unix(ends, 0))
+	e.recordGap(key, p.PeriodEnd(b, billingDay, time.Unix(ends, 0)))
+}
+
+// recordGap records the gap with that key, unless it has expired.
+func (e *Engine) recordGap(key string, expires time.Time) {
 	if !expires.After(e.Now()) {
 		return
 	}
@@ -50,10 +66,31 @@ func (e *Engine) noteGap(p *policy.Policy, b *policy.Bucket, ends int64, billing
 	}
 }
 
+// provisionalGap returns the record of the gap that a name would leave if this node crashed. It reports false if no list
+// shows the name.
+func (e *Engine) provisionalGap(p *policy.Policy, n names.Name) (_ records.Record, isListed bool) {
+	b := p.BucketOf(n)
+	if b == nil || !b.Report {
+		return records.Record{}, false
+	}
+	self, _ := e.Cluster.View().Member(e.Cluster.Self())
+	ends := p.Ends(b, n)
+	key := fmt.Sprintf(provisionalGapKey, ends, b.Name, self.Boot, e.Cluster.Self())
+	return records.Record{Table: records.Names, Key: key, Expires: p.PeriodEnd(b, n.Fields().Day, time.Unix(ends, 0)), Urgent: true}, true
+}
+
+// isReal reports whether a gap is final, or is the provisional one of a node that has died or is cut off. A living node
+// answers for its waiting names itself, see [Engine.Backlogs].
+func (e *Engine) isReal(g gap) bool {
+	m, isMember := e.Cluster.View().Member(g.member)
+	return !isMember || m.Boot != g.boot || m.State == ring.Failed
+}
+
 func (e *Engine) watchGap(r records.Record) {
 	defer e.noted.Delete(r.Key)
 	var g gap
-	if _, err := fmt.Sscanf(r.Key, gapKey, &g.ends, &g.bucket); err != nil || r.Removed {
+	fields, _ := fmt.Sscanf(r.Key, provisionalGapKey, &g.ends, &g.bucket, &g.boot, &g.member) // a final gap has only the first two
+	if fields < 2 || r.Removed {
 		e.gaps.Delete(r.Key)
 		return
 	}
@@ -66,7 +103,8 @@ func (e *Engine) Gaps(previous bool) (buckets []string) {
 	for _, value := range e.gaps.Range {
 		g := value.(gap)
 		b, exists := e.Policy().Bucket(g.bucket)
-		if hasEnded := g.ends <= now; exists && b.Report && hasEnded == previous {
+		isListed := exists && b.Report
+		if hasEnded := g.ends <= now; isListed && hasEnded == previous && e.isReal(g) {
 			buckets = append(buckets, g.bucket)
 		}
 	}
@@ -74,13 +112,16 @@ func (e *Engine) Gaps(previous bool) (buckets []string) {
 	return slices.Compact(buckets)
 }
 
-// DismissGaps makes all nodes forget that lists lack customers, and returns the number of such periods.
+// DismissGaps makes all nodes forget that lists lack customers, also after a loss of records. It returns the number of
+// the records that have said so.
 func (e *Engine) DismissGaps(ctx context.Context) (int, error) {
 	e.gather(ctx, e.Cluster.QueryTimeout(), e.DropsBacklog()) // a gap that comes too late is still reported after the dismissal
 	var batch []records.Record
-	for _, known := range []*sync.Map{&e.gaps, &e.lateReports} {
-		for key := range known.Range {
-			batch = append(batch, records.Record{Table: records.Names, Key: key.(string), Removed: true})
+	for _, known := range []*sync.Map{&e.gaps, &e.lateReports, &e.lostRecords.marks} {
+		for key, value := range known.Range {
+			if g, isGap := value.(gap); !isGap || e.isReal(g) {
+				batch = append(batch, records.Record{Table: records.Names, Key: key.(string), Removed: true})
+			}
 		}
 	}
 	if batch == nil {

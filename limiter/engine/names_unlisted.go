@@ -37,6 +37,13 @@ func (e *Engine) noteUnlisted(before, after *policy.Policy, now time.Time) {
 	}
 }
 
+// noteNewlyReported records the buckets to which an edit has added report while the node was down, or had no valid file for them.
+func (e *Engine) noteNewlyReported() {
+	for _, b := range e.Policy().NewlyReported() {
+		e.noteReported(b, e.Now())
+	}
+}
+
 // noteReported records that a bucket is reported from now on, and has earlier counts.
 func (e *Engine) noteReported(b *policy.Bucket, now time.Time) {
 	until := now.Add(longestPeriod(b))

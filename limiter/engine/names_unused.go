@@ -22,8 +22,8 @@ const removalPart = 1 << 14
 
 // sweeps says when a node looks for unused names by itself.
 type sweeps struct {
-	wanted    atomic.Bool // a new customer or a doubt has come since the last sweep
-	notBefore time.Time
+	wanted    atomic.Bool // wanted is true if a new customer has come since the last sweep, or if a doubt or a failure has hindered one.
+	notBefore time.Time   // notBefore is the earliest start of the next sweep, by time.Now. Only TidyNames uses it, so it has no lock.
 }
 
 // sweepNames removes the unused names from seven eighths of the bound on, so before the fault near_bound begins.
@@ -75,9 +75,10 @@ func (e *Engine) PurgeNames(ctx context.Context, dryRun bool) (removed int, whyN
 
 // unusedNames are the names of the reported customers that have no override, and no usage in any period.
 type unusedNames struct {
-	keys   []string // of their records, because a name would keep its whole block; none if there is a doubt
-	unread int      // counts for which no holder has answered
-	doubt  string   // why a count of 0 may be false
+	// keys has the keys of the names' records, because a name would keep its whole block in memory. It is empty if doubt is set.
+	keys   []string
+	unread int    // unread is the number of counts for which no holder has answered.
+	doubt  string // doubt says why a count of 0 may be false, or is "".
 }
 
 func (e *Engine) findUnused(ctx context.Context, who asker) (found unusedNames) {

@@ -20,7 +20,7 @@ var proposeQuery = query.New("names.propose", query.Text, query.Text)
 // Proposal is a name for a new period.
 type Proposal struct {
 	Name   names.Name
-	Counts bool // the request may count; otherwise it binds nobody
+	Counts bool // Counts is true if the request may count. Otherwise the name does not become a draft, so it binds no later request.
 }
 
 func (e *Engine) answerProposals(ctx context.Context, text string) (string, error) {

@@ -18,7 +18,7 @@ import (
 type Reader struct {
 	Policy *InForce
 	Now    time.Time
-	Lacks  records.Gathered // an answer that claims to be whole must report it
+	Lacks  records.Gathered // Lacks says which records of other nodes this node may lack. An answer that claims to be whole must report it.
 
 	// Paced makes a search of the names rest between slices of work. It then takes longer, and delays decisions less.
 	Paced bool
@@ -69,12 +69,12 @@ type Count struct {
 	// for that period first.
 	Proposed bool
 
-	Check      leaky.Check // that has read the count, with the customer's limit
+	Check      leaky.Check // Check is the check that has read the count, with the customer's limit.
 	Outcome    txn.Outcome
-	Moved      bool      // the spent share lies in the window of another plan, which Check now has
-	PenaltyEnd time.Time // zero if none lasts, see [Engine.PenaltyEnds]
+	Moved      bool      // Moved is true if the spent share lies in the window of another plan, which Check now has.
+	PenaltyEnd time.Time // PenaltyEnd is when the key's penalty ends. It is zero if none lasts, and without [Reader].WithPenalties.
 
-	// UnstoredPenalty is the wait of a take of cost 0 that is refused because the node has no room for its penalty.
+	// UnstoredPenalty is the wait of a take of cost 0 that is refused because the node has no capacity for its penalty.
 	UnstoredPenalty time.Duration
 }
 
@@ -151,7 +151,8 @@ func batches[T any](ctx context.Context, elements iter.Seq[T]) iter.Seq[[]T] {
 	}
 }
 
-// findPeriods replaces each proposed name by that of the period in which its customer has counted. It binds nobody.
+// findPeriods replaces each proposed name by the name of the period in which its customer has counted. It leaves no draft, so it binds
+// no later request.
 func (r *Reader) findPeriods(counts []*Count) {
 	var list []Proposal
 	var proposed []*Count

@@ -12,9 +12,9 @@ import (
 
 // Selection selects counters of reported buckets. The zero Selection selects all running periods.
 type Selection struct {
-	Buckets  func(*policy.Bucket) bool // nil selects all
-	Subjects []override.Subject        // the key has all of them
-	Previous bool                      // the period before the running one
+	Buckets  func(*policy.Bucket) bool // Buckets selects buckets. nil selects all.
+	Subjects []override.Subject        // Subjects selects the counters whose keys contain all of them.
+	Previous bool                      // Previous selects the period before the running one.
 }
 
 func (s *Selection) selects(b *policy.Bucket) bool {

@@ -7,9 +7,9 @@ import (
 	"weir/leaky"
 )
 
-// Run executes transactions under the policy's on_unreachable and on_full.
+// Run executes transactions under the on_unreachable of p's namespace, and the policy's on_full.
 func (e *Engine) Run(ctx context.Context, p *InForce, opts txn.Options, txns ...*txn.Txn) {
-	opts.OnUnreachable = p.OnUnreachable
+	opts.OnUnreachable = p.onUnreachable
 	opts.OnFull = p.OnFull
 	e.execute(ctx, opts, txns)
 }
@@ -17,6 +17,11 @@ func (e *Engine) Run(ctx context.Context, p *InForce, opts txn.Options, txns ...
 // RunAtHolders executes transactions whatever the policy says. A bucket whose holder does not answer stays undecided.
 func (e *Engine) RunAtHolders(ctx context.Context, txns []*txn.Txn) {
 	e.execute(ctx, txn.Options{OnUnreachable: txn.Allow}, txns)
+}
+
+// RunAtHoldersFirst is [Engine.RunAtHolders] for a caller that needs time for further transactions.
+func (e *Engine) RunAtHoldersFirst(ctx context.Context, txns []*txn.Txn) {
+	e.execute(ctx, txn.Options{OnUnreachable: txn.Allow, MoreFollows: true}, txns)
 }
 
 func (e *Engine) execute(ctx context.Context, opts txn.Options, txns []*txn.Txn) {
@@ -42,7 +47,7 @@ func followShares(ctx context.Context, e *txn.Executor, txns []*txn.Txn, opts tx
 	}
 	searches := make([]*txn.Txn, len(unsure))
 	for i, c := range unsure {
-		own := leaky.Check{Partition: c.Partition, Fingerprint: c.Fingerprint, Rule: c.Rule}
+		own := leaky.Check{Partition: c.Partition, Fingerprint: c.Fingerprint, Rule: c.Rule, Bill: c.Bill}
 		searches[i] = &txn.Txn{Action: leaky.Peek, Checks: append([]leaky.Check{own}, *c.Elsewhere...)}
 	}
 	opts.MoreFollows = true

@@ -10,27 +10,21 @@ import (
 	"weir/policy"
 )
 
-// spellings has the flags of a policy.
+// spellings has the flags that the requests of a namespace can use.
 type spellings struct {
-	flags  []string
-	warned []atomic.Int64 // by flag, the Unix hour of the latest warning
+	flags  []string       // flags is sorted.
+	warned []atomic.Int64 // warned has the Unix hour of each flag's latest warning, by its index in flags. 0 means none.
 }
 
-func newSpellings(p *policy.Policy) spellings {
+func newSpellings(ns *policy.Namespace) spellings {
 	known := make(map[string]bool)
-	add := func(b *policy.Bucket) {
+	for _, b := range ns.UsableBuckets() {
 		for _, f := range b.Flags {
 			known[f.Flag] = true
 		}
 	}
-	for _, b := range p.Buckets {
-		add(b)
-	}
-	if p.Global != nil {
-		add(p.Global)
-	}
-	if p.BypassFlag != "" {
-		known[p.BypassFlag] = true
+	if ns.BypassFlag != "" {
+		known[ns.BypassFlag] = true
 	}
 	return spellings{slices.Sorted(maps.Keys(known)), make([]atomic.Int64, len(known))}
 }

@@ -26,23 +26,23 @@ type Config struct {
 	node.Config
 	AdminHosts  []string      // host names for the admin listener, in addition to its address
 	ForwardAuth bool          // serve /v1/forward-auth for proxies
-	IdleTimeout time.Duration // of HTTP connections
+	IdleTimeout time.Duration // IdleTimeout is how long an HTTP connection may be idle. If it is 0, that is two minutes.
 
 	ForwardAuthNoToken bool // /v1/forward-auth needs no token
 	ShowAccounts       bool // operators see the accounts of refused and busy callers
 
 	EnvoyHeaders bool // send weir's headers in Envoy's protocol
-	EnvoyNoToken bool // calls of that protocol need no token
+	EnvoyNoToken bool // EnvoyNoToken lets calls in Envoy's protocol do without a token.
 
-	DroppedLogLines func() uint64 // for the metric; default: none are dropped
+	DroppedLogLines func() uint64 // DroppedLogLines returns the number of dropped log lines, for the metric. If it is nil, the metric is 0.
 
-	Metrics []prometheus.Collector // of the process's other parts, for /metrics
+	Metrics []prometheus.Collector // Metrics has the collectors of the process's other parts, which /metrics includes.
 
-	Proxy *engine.Proxy // that has the node inside; may be nil
+	Proxy *engine.Proxy // Proxy is the proxy that has the node inside, or nil.
 
-	CheckPolicy func(*policy.Policy) error // refuses a policy at the start or at a reload; may be nil
+	CheckPolicy func(*policy.Policy) error // CheckPolicy can refuse a policy at the start or at a reload. It may be nil.
 
-	// LacksStorage says that the operator has given neither --snapshot nor --in-memory. The node then refuses long quotas,
+	// LacksStorage says that the operator has given neither --snapshot nor --in-memory. The node then refuses limits of a day or more,
 	// and overrides if all other members lack storage, too.
 	LacksStorage bool
 }
@@ -78,6 +78,7 @@ func Open(ctx context.Context, c Config) (*node.Node, error) {
 			Log:          n.Log(),
 			Traces:       n.Traces(),
 			ReloadPolicy: n.ReloadPolicy,
+			CheckPolicy:  c.checkPolicy,
 			AdminHosts:   c.AdminHosts,
 			ForwardAuth:  c.ForwardAuth,
 			IdleTimeout:  c.IdleTimeout,

@@ -2,12 +2,11 @@ package daemon
 
 import (
 	"fmt"
-	"slices"
 
 	"weir/policy"
 )
 
-// checkPolicy refuses a policy at the start or at a reload.
+// checkPolicy refuses a policy at the start, at a reload, or in a preview.
 func (c Config) checkPolicy(p *policy.Policy) error {
 	if err := c.checkStorage(p); err != nil || c.CheckPolicy == nil {
 		return err
@@ -15,12 +14,20 @@ func (c Config) checkPolicy(p *policy.Policy) error {
 	return c.CheckPolicy(p)
 }
 
-// checkStorage refuses a long quota that a stop would lose, unless the operator accepts that.
+// checkStorage refuses a limit of a day or more that a stop would lose, unless the operator accepts that.
 func (c Config) checkStorage(p *policy.Policy) error {
-	long := slices.IndexFunc(p.Buckets, (*policy.Bucket).IsLongQuota)
-	if long < 0 || !c.LacksStorage {
+	if !c.LacksStorage {
 		return nil
 	}
-	return fmt.Errorf("a stop would lose the counts of the quota %q; start weir with --snapshot FILE, or for a trial with --in-memory",
-		p.Buckets[long].Name)
+	return RefuseLongLimits(p)
+}
+
+// RefuseLongLimits returns the error with which a node that lacks storage refuses a policy, or nil.
+func RefuseLongLimits(p *policy.Policy) error {
+	long := p.LongLimit()
+	if long == "" {
+		return nil
+	}
+	return fmt.Errorf("a stop would lose the counts of %q, which last a day or more; "+
+		"start weir with --snapshot FILE, or for a trial with --in-memory", long)
 }

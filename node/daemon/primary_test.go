@@ -23,6 +23,7 @@ type embeddedFront struct{ *httpfront.Front }
 
 func (f embeddedFront) Serve(l node.Listeners)         { f.Front.Serve(l.HTTP, l.Admin) }
 func (embeddedFront) CheckPolicy(*policy.Policy) error { return nil }
+func (embeddedFront) SetTokens([]byte) error           { return nil }
 func (embeddedFront) Overloaded(time.Duration) bool    { return false }
 
 func TestFrontsOfAnEmbeddedNodeReadAheadWithAPrimary(t *testing.T) {

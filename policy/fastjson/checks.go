@@ -15,13 +15,13 @@ import (
 // Checks is the body of POST /v1/check.
 type Checks struct {
 	Action leaky.Action
-	Limits []policy.Limit // they refer to the body
-	Each   bool           // every check is decided on its own
+	Limits []policy.Limit // Limits has strings that may share the memory of the body.
+	Each   bool           // Each is true if every check is decided on its own.
 
-	Hold, ReservedAt string // of an earlier take
+	Hold, ReservedAt string // Hold and ReservedAt identify an earlier take.
 }
 
-// rawChecks has the members of such a body before they are checked.
+// rawChecks has the members of a body for POST /v1/check before they are checked.
 type rawChecks struct {
 	action, mode, hold, reservedAt string
 	limits                         []policy.Limit

@@ -43,8 +43,8 @@ func checkCount(n int) error {
 // Request is one request of a body for POST /v1/decide.
 type Request struct {
 	policy.Request
-	Err    error             // the request cannot be read
-	params map[string]string // reused
+	Err    error             // Err says why the request cannot be read, or is nil.
+	params map[string]string // params is the memory for Params, which the next Read reuses.
 }
 
 // Requests is the body of POST /v1/decide: one request, or an array of them. Its memory is
@@ -52,7 +52,7 @@ type Request struct {
 type Requests struct {
 	List    []Request
 	IsArray bool
-	strings []string // reused
+	strings []string // strings is the memory for the requests' lists of strings, which the next Read reuses.
 }
 
 // Next appends an empty request to the list.

@@ -20,6 +20,7 @@ var usualTexts = []string{
 	`{"action":"impose","subject":{"email":"e","ip":"i","account":"a","ticket":"t","channel":"c","guild":"g","message":"m","reporter":"r","phone":"p","code":"o","interval":30,"changed":false,"bot":true,"bypass":true,"guild_channel":false,"path":"x"},"delay":"45s","locale":"l","accept_language":"al"}`,
 	`{"caller":{"account":18446744073709551616,"application":0},"params":{"a": -7 }}`, `{"subject":{"guild":42}}`,
 	`{"params":[],"limits":[ ],"costs":[],"when":{},"undo":{ },"caller":{"flags":{}}}`, `{"caller":[]}`, `{"subject":[]}`,
+	`{"place":"0a","waited":0}`, `{"waited": 12.345 }`, `{"waited":0.30000000000000004}`, `{"waited":99999999999999999999}`,
 	`{"subject":{"interval":0}}`, `{"subject":{"interval":9223372036854775807}}`,
 }
 
@@ -34,6 +35,8 @@ var unusualTexts = []string{
 	`{"subject":{"interval":-1}}`, `{"subject":{"interval":01}}`, `{"subject":{"interval":1.0}}`, `{"subject":{"interval":1e1}}`, `{"subject":{"interval":9223372036854775808}}`, `{"subject":{"interval":}}`, `{"subject":{"interval":1`,
 	`{"params":{"a":01}}`, `{"params":{"a":-}}`, `{"params":{"a":- 1}}`, `{"params":{"a":1.0}}`, `{"params":{"a":1"b":2}}`, `{"caller":{"account":1e1}}`, `{"caller":{"account":`,
 	`{"params":[}}`, `{"when":{]}`, `{"when":[{}}`, `{"caller":[{}}`, `{"params":["a"]}`, `{"when":{"a":"b"}}`, `{"cost":[]}`,
+	`{"waited":-1}`, `{"waited":01}`, `{"waited":1.}`, `{"waited":.5}`, `{"waited":1e-3}`,
+	`{"waited":"1"}`, `{"waited":null}`, `{"waited":1`,
 	`{"subject":{"bot":null}}`, `{"subject":{"email":"a","email":"b"}}`, `{"test":{"enforce":true}}`,
 }
 

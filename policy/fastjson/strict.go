@@ -30,10 +30,10 @@ func Decode(text []byte, into any) error {
 	if err == nil {
 		return nil
 	}
-	var semantic *json.SemanticError
-	if !errors.As(err, &semantic) {
+	semantic, ok := errors.AsType[*json.SemanticError](err)
+	if !ok {
 		e := malformed(err)
-		if syntactic := new(jsontext.SyntacticError); errors.As(err, &syntactic) {
+		if syntactic, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
 			e.Field = fieldPath(syntactic.JSONPointer)
 		}
 		return e
@@ -43,7 +43,7 @@ func Decode(text []byte, into any) error {
 	case errors.Is(semantic.Err, json.ErrUnknownName):
 		e.Detail = "unknown member"
 		return withHint(e, semantic.JSONPointer.LastToken(), semantic.GoType)
-	case errors.Is(semantic.Err, errTooManyStrings), errors.Is(semantic.Err, errInexactID):
+	case errors.Is(semantic.Err, errTooManyStrings), errors.Is(semantic.Err, errInexactID), errors.Is(semantic.Err, policy.ErrSeconds):
 		e.Detail = semantic.Err.Error()
 	case e.Field == "" && semantic.GoType != nil:
 		e.Detail = fmt.Sprintf("a JSON object is wanted, not %s", kindName(semantic.JSONKind))

@@ -7,8 +7,8 @@ import (
 
 // listed is a bucket in the list of a route.
 type listed struct {
-	*value        // its name, optionally with a condition
-	cost   *value // may be nil
+	*value        // The value is the bucket's name, optionally with a condition.
+	cost   *value // cost is nil if the route gives the bucket no cost.
 }
 
 // listedBuckets returns the buckets of a route. An item is a name, or a mapping from names to costs.

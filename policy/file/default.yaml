@@ -3,7 +3,7 @@
 
 version: 1
 
-global: {limit: 50, window: 1s, flags: {HIGH_GLOBAL_RATE_LIMIT: 1200}}
+global: {limit: 50, window: 1s, flags: {HIGH_GLOBAL_RATE_LIMIT: 1200}, effect: revoke_session}
 bypass_flag: RATE_LIMIT_BYPASS
 
 buckets:

@@ -148,8 +148,7 @@ func TestDefaultWarnings(t *testing.T) {
 			t.Errorf("the warning of %s: %q", operation, w.Text)
 		}
 	}
-	// The first warning is that the file lacks effect.
-	if warnings = warnings[1 : len(warnings)-2]; len(warnings) != len(want) {
+	if warnings = warnings[:len(warnings)-2]; len(warnings) != len(want) {
 		t.Fatalf("%d warnings, want %d: %v", len(warnings), len(want), warnings)
 	}
 	lines := strings.Split(string(p.Source()), "\n")

@@ -15,15 +15,15 @@ import (
 // translator drops comments and replaces scalars by references. The structure is left to the library.
 type translator struct {
 	*reader
-	rest    string // of the source
-	out     []byte
-	scalars []scalar // by the number in a reference
-	line    int
-	start   int       // of this line in out
-	parent  int       // column of the latest key or dash outside brackets
-	entry   int       // column of the latest token that follows no anchor in its line
-	last    byte      // first byte of the previous token; 0 for a scalar
-	open    []bracket // not closed yet
+	rest    string    // rest is the part of the source that is not translated yet.
+	out     []byte    // out is the translation so far.
+	scalars []scalar  // scalars has the replaced scalars. The number in a reference is an index into it.
+	line    int       // line is the number of the current line.
+	start   int       // start is the offset in out at which the current line begins.
+	parent  int       // parent is the column of the latest key or dash outside brackets.
+	entry   int       // entry is the column of the latest token that follows no anchor in its line. It is -1 after a line break.
+	last    byte      // last is the first byte of the previous token, or 0 if that was a scalar.
+	open    []bracket // open has the brackets that are not closed yet, the innermost last.
 }
 
 type scalar struct {

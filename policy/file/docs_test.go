@@ -50,7 +50,7 @@ func eachField(path []string, visit func(path []string)) {
 			continue
 		}
 		of := append(slices.Clone(path), unknown, unknown, unknown)[:p.Line-1]
-		for _, name := range strings.Split(m[1], ", ") {
+		for name := range strings.SplitSeq(m[1], ", ") {
 			field := append(slices.Clone(of), name)
 			visit(field)
 			eachField(field, visit)

@@ -28,8 +28,8 @@ func ReadDomains(path string) (map[string][]byte, error) {
 // tree collects the files below a directory.
 type tree struct {
 	root           string
-	files          map[string][]byte
-	bytes, entries int
+	files          map[string][]byte // files has the content of each file by its path.
+	bytes, entries int               // bytes and entries count what has been read so far, against maxTreeBytes and maxTreeEntries.
 }
 
 func (t *tree) read(path string) error {

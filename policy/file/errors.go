@@ -12,8 +12,8 @@ import (
 // Problem is an error or a warning about one line of a policy file.
 type Problem struct {
 	File string
-	Line int    // from 1; 0 without a File, if the problem concerns the whole policy
-	Text string // the error and its remedy
+	Line int    // Line counts from 1. It is 0, and File is empty, if the problem concerns the whole policy.
+	Text string // Text describes the error and its remedy.
 }
 
 // String returns the problem in the form of a compiler's message, which editors can follow.

@@ -20,9 +20,9 @@ const (
 // expander converts nodes to values, and replaces aliases and merge keys by copies.
 type expander struct {
 	*reader
-	isPolicy bool         // or else a domain's file
-	open     []*yaml.Node // the parents of the current node
-	stopped  bool
+	isPolicy bool         // isPolicy is true for a policy, and false for the file of a domain.
+	open     []*yaml.Node // open has the parents of the current node.
+	stopped  bool         // stopped is true once a bound is exceeded or an anchor contains itself. No further node is expanded then.
 }
 
 // root returns the value of a document, or nil after an error.

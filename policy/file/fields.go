@@ -189,7 +189,7 @@ func choice[T any](r *reader, v *value, values ...T) T {
 // form describes valid text.
 type form struct {
 	isValid func(string) bool
-	want    string // for messages
+	want    string // want describes valid text in an error message.
 }
 
 var (

@@ -30,7 +30,7 @@ func TestParseCompilesKeysPeriodsAndResponses(t *testing.T) {
 	}
 	team, all, budget, running, format := p.Buckets[0], p.Buckets[1], p.Buckets[2], p.Buckets[3], p.Response
 	equal("", warnings)
-	equal("[api_key] 56 [10.0.0.0/8 ::1/128] true false", p.Credentials, p.ClientIP.IPv6Prefix, p.ExemptNetworks, p.KeepSessions, p.BuiltIn)
+	equal("[api_key] 56 [10.0.0.0/8 ::1/128] false false", p.Credentials, p.ClientIP.IPv6Prefix, p.ExemptNetworks, p.RevokesSessions, p.BuiltIn)
 	equal("[10.0.0.1/32] map[org:x-org]", p.ForwardAuth.From, p.ForwardAuth.Params)
 	equal("[params route params] [org model] prompt true short_meter meter", team.Key, team.KeyParams, team.Cost, team.Metered, team.Rule.Kind(), team.Flags[0].Rule.Kind())
 	equal("[] 503", all.Parts(), all.Status)
@@ -114,7 +114,7 @@ func TestCheckFindsWhatWouldMiscount(t *testing.T) {
 
 func TestWarnsOfSilentDefaults(t *testing.T) {
 	for rules, want := range map[string]string{
-		"global: {limit: 5, window: 1s}": "global lacks the field effect",
+		"global: {limit: 5, window: 1s}\nbuckets: {b: {limit: 5, window: 1s, keyed_by: email}}":      "global lacks the field effect",
 		"buckets: {b: {limit: 5, window: 1s, key: [account, route]}}\nroutes: {'*': [b]}":            `all paths that fall to "*" are one route; only requests that send a route instead of a path count apart`,
 		"forward_auth: {}\nbuckets: {b: {limit: 5, window: 1s, counts: cost}}\nroutes: {GET /: [b]}": "knows no costs",
 	} {

@@ -20,8 +20,7 @@ import (
 func refused(t *testing.T, source string) []string {
 	t.Helper()
 	p, warnings, err := file.Parse("p.yaml", []byte(source))
-	var list file.Errors
-	if !errors.As(err, &list) {
+	if _, ok := errors.AsType[file.Errors](err); !ok {
 		t.Fatalf("the error is %v, want an *Errors", err)
 	}
 	if p != nil || warnings != nil {
@@ -146,7 +145,8 @@ func TestParseCompilesEveryField(t *testing.T) {
 	want := []string{
 		`shop.yaml:13: route "DELETE /" has no parameter :shop_id for bucket "items::shop_id", so its requests share one bucket; rename a parameter of the path, or remove the placeholder from the bucket's name`,
 		`shop.yaml:16: route "HEAD /a:b/@41/:_x9/" has no parameter :shop_id and :item for bucket ":shop_id::item:end", so its requests share one bucket; rename a parameter of the path, or remove the placeholder from the bucket's name`,
-		`shop.yaml:21: global lacks the field effect, so its refusals tell API servers to revoke the caller's session; write effect: none, or effect: revoke_session`,
+		`shop.yaml:21: global lacks the field effect, and a bucket has keyed_by: email, so refusals revoke the caller's session, ` +
+			`as in the built-in policy; write effect: none, or effect: revoke_session`,
 		`shop.yaml:31: bucket "writes" counts each caller separately, and scope: shared only changes a header; to share it, write a key without caller, such as key: [params.org]`,
 	}
 	got := make([]string, len(warnings))
@@ -277,8 +277,8 @@ func TestErrorsAreShortLines(t *testing.T) {
 		"version: 1\nbuckets: {? " + long + "\n : 1}\n",
 	} {
 		_, _, err := file.Parse("p.yaml", []byte(source))
-		var list file.Errors
-		if !errors.As(err, &list) {
+		list, ok := errors.AsType[file.Errors](err)
+		if !ok {
 			t.Fatalf("%.60q: the error is %v", source, err)
 		}
 		for _, p := range list {

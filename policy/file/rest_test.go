@@ -32,7 +32,7 @@ func restOf(t *testing.T, p *policy.Policy, path string) string {
 }
 
 func TestEverySpellingOfARestIsAParam(t *testing.T) {
-	for _, rest := range strings.Fields(`{object...} *object :object* :object+ {*object} {**object} {object:path} {object:.*} :object(.*)
+	for rest := range strings.FieldsSeq(`{object...} *object :object* :object+ {*object} {**object} {object:path} {object:.*} :object(.*)
 		:object{.+} <path:object> <object..> <object:path> [...object]`) {
 		p, warnings := parseRoutes(t, "forward_auth: {from: [10.0.0.0/8], identity_headers: [x-weir-account]}\n"+
 			"buckets: {b: {limit: 1, window: 1s, key: [params.object]}}\n"+

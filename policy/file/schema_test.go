@@ -71,6 +71,7 @@ func TestSchemaAndParserAgreeOnFiles(t *testing.T) {
 		"limit: 1", "window: 1s", "limit: -1, window: 1s", "limit: '1_000', window: 1 minute", "limit: 1, window: 60",
 		"limit: 1, window: 1s, period: day", "limit: 50000000000, period: day", "limit: 50000000001, period: day",
 		"limit: 1, hold: 1s, status: 399", "limit: 1, hold: 1s, status: 599", "limit: 1, hold: 1s, key: [org]", "limit: 1, hold: 1s, keys: []",
+		"limit: 1, hold: 1s, wait: 1s, queue: 10000", "limit: 1, hold: 1s, wait: 1s, queue: 10001", "limit: 1, hold: 1s, wait: 1s, queue: 0",
 	} {
 		sources = append(sources, "version: 1\nbuckets: {a: {"+fields+"}}")
 	}

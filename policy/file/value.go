@@ -17,16 +17,16 @@ const (
 
 // value is one value of the file.
 type value struct {
-	name   string // for messages, such as: the limit of bucket "a"
-	key    string // its name in a mapping
-	line   int    // that of the key, if it has one
+	name   string // name is what messages call the value, such as: the limit of bucket "a".
+	key    string // key is the value's name in its mapping, if it is in one.
+	line   int    // line is the line of the key, or that of the value if it has no key.
 	kind   kind
-	text   string // as written, without quotes
+	text   string // text is a scalar as it is written, without quotes. For the kind other, it describes the value.
 	quoted bool
-	values []*value // of a mapping or a list
-	scalar any      // in files of domains a string, bool, int64 or float64; nil for other values
-	isNull bool     // written as null or ~, rather than left out
-	merged bool     // a merge key (<<) has put it into its mapping
+	values []*value // values has the entries of a mapping or the items of a list.
+	scalar any      // scalar is a string, bool, int64 or float64 in the files of domains. It is nil for other values.
+	isNull bool     // isNull is true if the value is written as null or ~, rather than left out.
+	merged bool     // merged is true if a merge key (<<) has put the value into its mapping.
 }
 
 // String returns the value as messages show it.

@@ -98,7 +98,7 @@ func testTwoHooksUnderStarterPolicy(t *testing.T, folder string) {
 // testOpenAIGivesUpOnQuota checks that the SDK reports the refusal of the example's monthly budget.
 func testOpenAIGivesUpOnQuota(t *testing.T, folder string) {
 	net := nodetest.NewLoopback(t)
-	nodetest.Run(t, nil, net.Flags(1, "--policy", "../../examples/openai.yaml", "--in-memory")...).AwaitReady()
+	nodetest.Run(t, nil, net.Flags(1, "--policy", "../../examples/openai.yaml")...).AwaitReady()
 	node := nodetest.NewClient(t, net.At(1, 8080))
 	node.Decide(`{"action": "charge", "buckets": ["spend"], "params": {"org": "acme"}, "costs": {"cents": 10000}}`)
 	refusal := node.Decide(`{"route": "POST /v1/responses", "params": {"org": "acme", "model": "mini"}, "costs": {"tokens": 1, "cents": 1}}`)
@@ -163,7 +163,7 @@ func cacheControlOf(t *testing.T, arguments string) string {
 // testNextFailsOpen runs the middleware of the manual in the edge runtime.
 func testNextFailsOpen(t *testing.T, folder string) {
 	net := nodetest.NewLoopback(t)
-	node := nodetest.Run(t, nil, net.Flags(1, "--policy", tempFile(t, "limits.yaml", yearlyPolicy), "--in-memory")...)
+	node := nodetest.Run(t, nil, net.Flags(1, "--policy", tempFile(t, "limits.yaml", yearlyPolicy))...)
 	node.AwaitReady()
 	site := startNext(t, folder, "http://"+net.At(1, 8080))
 	isRefused := func() bool {

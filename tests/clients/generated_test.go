@@ -22,7 +22,7 @@ func TestGeneratedClientsGetTypedDecisions(t *testing.T) {
 		t.Fatal(err)
 	}
 	l := nodetest.NewLoopback(t)
-	nodetest.Run(t, nil, l.Flags(1, "--policy", filepath.Join(folder, "policy.yaml"))...).AwaitReady()
+	nodetest.Run(t, nil, l.Flags(1, "--policy", alsoAsShop(t, folder))...).AwaitReady()
 	url := "http://" + l.At(1, 8080)
 
 	for _, client := range []struct{ tool, run string }{
@@ -41,7 +41,9 @@ func TestGeneratedClientsGetTypedDecisions(t *testing.T) {
 					shell(t, in, strings.ReplaceAll(command, "http://127.0.0.1:8080", url))
 				}
 			}
-			same(t, "decisions", shell(t, in, client.run), "allowed\nrefused 429 user RATE_LIMITED\nerror 400 route\n")
+			const want = "allowed\nrefused 429 user RATE_LIMITED\nerror 400 route\n"
+			same(t, "decisions", shell(t, in, client.run), want)
+			same(t, "decisions in a namespace", shell(t, in, client.run+"/ns/shop"), want)
 		})
 	}
 }
@@ -57,7 +59,7 @@ func TestGeneratedClientsOfOpenAPIGeneratorAskTheirHost(t *testing.T) {
 		t.Fatal(err)
 	}
 	l := nodetest.NewLoopback(t)
-	nodetest.Run(t, nil, l.Flags(1, "--policy", filepath.Join(folder, "policy.yaml"), "--tokens-file", tokensOfTests(t))...).AwaitReady()
+	nodetest.Run(t, nil, l.Flags(1, "--policy", alsoAsShop(t, folder), "--tokens-file", tokensOfTests(t))...).AwaitReady()
 	url := "http://" + l.At(1, 8080)
 	quickly := "export JAVA_TOOL_OPTIONS=\"$JAVA_TOOL_OPTIONS " + strings.Join(quickJVM, " ") + "\"; "
 	commands := generatorCommands(t)
@@ -88,8 +90,18 @@ func TestGeneratedClientsOfOpenAPIGeneratorAskTheirHost(t *testing.T) {
 			shell(t, in, quickly+client.build)
 			const want = "allowed\nallowed\nrefused 429 user RATE_LIMITED\nrefund 1\ncheck 4\nallowance 2\n"
 			same(t, "answers", shell(t, in, quickly+client.run+" "+url+" "+nodetest.DecideToken), want)
+			same(t, "answers in a namespace", shell(t, in, quickly+client.run+" "+url+"/ns/shop "+nodetest.DecideToken), want)
 		})
 	}
+}
+
+// alsoAsShop returns a folder of policies, in which a directory's policy.yaml is both the default namespace and the shop.
+func alsoAsShop(t *testing.T, dir string) string {
+	policies := t.TempDir()
+	for _, name := range []string{"default.yaml", "shop.yaml"} {
+		putFile(t, filepath.Join(policies, name), nodetest.ReadFile(t, filepath.Join(dir, "policy.yaml")))
+	}
+	return policies
 }
 
 // generatorCommands returns the commands of docs/api.md that generate clients.

@@ -39,6 +39,14 @@ func TestJavaScriptClientPassesItsTests(t *testing.T) {
 		_, env := startForJavaScript(t, 1, javaScriptScenarioPolicy(t))
 		npm(t, env, "run", "test:middleware")
 	})
+	t.Run("waiting", func(t *testing.T) {
+		folder := t.TempDir()
+		for _, name := range []string{"default.yaml", "shop.yaml"} {
+			putFile(t, filepath.Join(folder, name), nodetest.ReadFile(t, client+"/test/waiting.yaml"))
+		}
+		_, env := startForJavaScript(t, 1, folder)
+		npm(t, env, "run", "test:waiting")
+	})
 	t.Run("quickstart", func(t *testing.T) {
 		_, env := startForJavaScript(t, 1, "../../examples/limits.yaml")
 		npm(t, env, "run", "test:quickstart")

@@ -32,6 +32,7 @@ func TestServletFilterSurvivesOutages(t *testing.T) {
 
 		{"a refund passes a stopped node", "nodes dead well well; refund 1", "2"},
 		{"a refund passes a starting node", "nodes unready dead well; refund 1", "3"},
+		{"a refund passes a node that lacks its namespace", "nodes lacking well; refund 1", "2"},
 		{"a refund tries each node once", "nodes dead dead dead; refund 1", "3"},
 		{"a hung node may have got the refund", "nodes hung well; refund 1", "1"},
 		{"a broken connection may have carried it", "nodes broken well; refund 1", "1"},
@@ -63,6 +64,7 @@ func failingNodes(t *testing.T) []string {
 		"well":      reply(200, `{"allowed":true}`),
 		"rejecting": reply(400, `{"field":"receipts"}`),
 		"unready":   reply(503, `{"detail":"this node is not ready to decide"}`),
+		"lacking":   reply(503, `{"detail":"any text","field":"namespace"}`),
 		"proxy":     reply(503, `{"detail":null}`),
 		"broken":    func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
 		"hung": func(_ http.ResponseWriter, r *http.Request) {

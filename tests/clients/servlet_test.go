@@ -29,7 +29,7 @@ const (
 	servletPolicy  = `version: 1
 buckets:
   login: {limit: 2, window: 1m}
-  two: {limit: 2, hold: 600ms}
+  two: {limit: 2, hold: 600ms, wait: 10m} # the filter does not wait
   one: {limit: 1, hold: 1h}
   quota: {limit: 1, period: month, refund_on: [302, 5xx]}
   calls: {limit: 5, period: month, refund_on: [200, 5xx]}
@@ -119,7 +119,7 @@ func TestServletFilter(t *testing.T) {
 
 	t.Run("a 4xx that refunds has none of weir's headers", func(t *testing.T) {
 		var got []string
-		for _, kind := range strings.Fields("denied forbidden missing plain length long empty redirect async dispatch") {
+		for kind := range strings.FieldsSeq("denied forbidden missing plain length long empty redirect async dispatch") {
 			response := api.send(t, "DELETE /one/"+kind)
 			status, _ := nodetest.ReadAnswer(response, nil)
 			got = append(got, fmt.Sprint(status, ":", response.Header.Get("X-Left")))

@@ -184,6 +184,10 @@ func TestSpringBoot(t *testing.T) {
 
 	// Tomcat answers a cut upload with 400 by itself. Jetty leaves it to the application, which answers with 500.
 	for server, variant := range map[string]string{"Tomcat": plain, "Jetty": jetty} {
+		t.Run("a malformed query is no 500 in "+server, func(t *testing.T) {
+			v := visit(t, variant)
+			same(t, "answers", v.repeat("POST /quota/form?a=%zz", 1)+" "+v.repeat("POST /quota/ok", 1), "400 429")
+		})
 		t.Run("a visitor who leaves still pays in "+server, func(t *testing.T) {
 			pays := func(what string, leave func(*springVisitor)) {
 				v := visit(t, variant)

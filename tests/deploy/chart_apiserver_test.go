@@ -43,6 +43,7 @@ func checkChart(k *kubernetes) {
 	}
 	k.checkStatusOnError(values)
 	k.checkGatewayWarning(values)
+	k.checkNamespaces(values)
 	k.checkLifeOfRelease(values)
 }
 

@@ -90,13 +90,27 @@ func TestChartSizesNodes(t *testing.T) {
 		"size.customers=0":                  "1Gi 900MiB 1Gi",
 		"size.customers=900000":             "2144Mi 1884MiB 2Gi",
 		"size.customers=1000000":            "2354Mi 2068MiB 2Gi",
-		"size.buckets=11600000":             "2Gi 1800MiB 2Gi",
+		"size.buckets=11400000":             "2Gi 1800MiB 2Gi",
 		"size.memoryMiB=512,size.diskGiB=5": "512Mi 450MiB 5Gi",
 	} {
 		m := decode(t, template(t, "--set", values))
 		disk := m.set.Spec.VolumeClaimTemplates[0].Spec.Resources.Requests.Storage()
 		if got := fmt.Sprint(m.node().Resources.Limits.Memory(), " ", m.setting("GOMEMLIMIT"), " ", disk); got != want {
 			t.Errorf("%s: got %s, want %s", values, got, want)
+		}
+	}
+}
+
+func TestOwnVariableReplacesThatOfTheChart(t *testing.T) {
+	for _, name := range []string{"WEIR_NAME", "WEIR_ADVERTISE", "WEIR_AVAILABILITY_ZONE", "WEIR_WEBHOOK", "GOMEMLIMIT"} {
+		var values []string
+		for _, v := range decode(t, template(t, "--set", "webhook.existingSecret=slack,env."+name+"=own")).node().Env {
+			if v.Name == name {
+				values = append(values, v.Value)
+			}
+		}
+		if got := fmt.Sprintf("%q", values); got != `["own"]` {
+			t.Errorf("%s has the values %s, want only its own", name, got)
 		}
 	}
 }

@@ -60,11 +60,16 @@ type manifest struct {
 // render returns what "kubectl apply -k" sends to Kubernetes. Every field must exist there.
 func render(t *testing.T, dir string) *manifest {
 	t.Helper()
+	return decode(t, kustomize(t, dir))
+}
+
+func kustomize(t *testing.T, dir string) []*resource.Resource {
+	t.Helper()
 	objects, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(filesys.MakeFsOnDisk(), dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return decode(t, objects.Resources())
+	return objects.Resources()
 }
 
 // decode returns the manifest of a cluster with the name weir.

@@ -21,7 +21,7 @@ import (
 //
 //	go test -run ValuesOfRelease -record
 const (
-	released         = testdata + "releases/9b9b43c/"
+	released         = testdata + "releases/5e3b97e/"
 	releasedDefaults = released + "values.yaml"
 )
 
@@ -43,9 +43,6 @@ func TestValuesOfReleaseKeepTheirEffect(t *testing.T) {
 			}
 		}
 		for line := range strings.Lines(string(readFile(t, summary))) {
-			if strings.HasPrefix(line, "Secret ") { // only a rendering that sees the cluster generates it
-				continue
-			}
 			if !slices.Contains(got, strings.TrimSpace(line)) {
 				t.Errorf("%s no longer gives %s", filepath.Base(file), line)
 			}

@@ -113,7 +113,7 @@ func proxyKinds() map[string]proxyKind {
 		patient: [][2]string{{": 3s", ": 60s"}, {": 4s", ": 60s"}, {": 2s", ": 60s"}}, unaware: unaware,
 		others: [][2]string{
 			{"# forwardedHeaders", "forwardedHeaders"}, {"10.0.0.0/8", "127.0.0.0/8"}, {"depth: 0", "depth: 1"},
-			{`Authorization: ""`, "Authorization: Bearer " + nodetest.DecideToken},
+			{"# X-Forwarded-Host", "X-Forwarded-Host"}, {`Authorization: ""`, "Authorization: Bearer " + nodetest.DecideToken},
 		},
 		open: [][2]string{{"# - weir-open", "- weir-open"}},
 	}

@@ -15,7 +15,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"weir/tests/kit/effort"
 	"weir/tests/kit/nodetest"
@@ -133,7 +132,7 @@ func (p *proxied) host(host int) string { return strings.TrimSuffix(p.net.At(hos
 func (p *proxied) ask(host, address, method, path string, headers ...string) (*http.Response, string) {
 	p.t.Helper()
 	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(host)}}
-	client := http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DisableKeepAlives: true, DialContext: dialer.DialContext}}
+	client := http.Client{Timeout: effort.Patience(), Transport: &http.Transport{DisableKeepAlives: true, DialContext: dialer.DialContext}}
 	req, err := http.NewRequest(method, "http://"+address+path, strings.NewReader("what is sent"))
 	if err != nil {
 		p.t.Fatal(err)
@@ -340,7 +339,7 @@ func TestProxiesPassOnTheirOwnAccount(t *testing.T) {
 		"caddy": {{"# header_up X-Weir-Account {http.auth.user.id}", "header_up X-Weir-Account ann"}},
 		"envoy": {{"# authorization_request", "authorization_request"}, {"key: authorization, value: Bearer TOKEN", "key: x-weir-account, value: ann"}},
 		"traefik": {
-			{`{X-Forwarded-Uri: "",`, `{X-Weir-Account: ann, X-Forwarded-Uri: "",`}, {"[Accept-Language]", "[Accept-Language, X-Weir-Account]"},
+			{`# X-Forwarded-Host: ""`, "X-Weir-Account: ann"}, {"[Accept-Language]", "[Accept-Language, X-Weir-Account]"},
 		},
 	}
 	for name, kind := range proxyKinds() {

@@ -25,6 +25,23 @@ type loggingProxy struct {
 	config   string      // replaces the manual's files: the proxy passes requests on to weir proxy
 	hops     int         // behind a balancer
 	flags    []string    // of weir replay behind a balancer
+	always   []string    // flags of weir replay, with or without a balancer
+}
+
+// apacheWith returns the configuration of an Apache that passes requests on to weir proxy, and logs them in a format.
+func apacheWith(format string) string {
+	return `
+LoadModule mpm_event_module /usr/lib/apache2/modules/mod_mpm_event.so
+LoadModule authz_core_module /usr/lib/apache2/modules/mod_authz_core.so
+LoadModule proxy_module /usr/lib/apache2/modules/mod_proxy.so
+LoadModule proxy_http_module /usr/lib/apache2/modules/mod_proxy_http.so
+ServerName localhost
+Listen HOST:8000
+PidFile apache.pid
+ErrorLog error.log
+ProxyPass / http://WEIR/
+CustomLog LOG "` + format + `"
+`
 }
 
 var trustingTraefik = [][2]string{{"# forwardedHeaders", "forwardedHeaders"}, {"10.0.0.0/8", "BALANCER"}, {"depth: 0", "depth: 1"}}
@@ -64,6 +81,25 @@ http {
     location / { proxy_pass http://WEIR; proxy_set_header X-Forwarded-For $proxy_add_x_forwarded_for; }
   }
 }`},
+	"apache before weir proxy": {
+		kind: "apache2", hops: 2,
+		config: apacheWith(`%h %l %u %t \"%r\" %>s %b \"%{Referer}i\" \"%{User-Agent}i\" \"%{X-Forwarded-For}i\" %Dus`),
+		flags:  []string{"--forwarded-for", "--missing-hops=1"},
+	},
+	"apache with the header first": {
+		kind: "apache2", hops: 2, config: apacheWith(`%{X-Forwarded-For}i %h %l %u %t \"%r\" %>s %b`),
+		always: []string{"--header-position=first"}, flags: []string{"--forwarded-for", "--missing-hops=1"},
+	},
+	"apache with the header last": {
+		kind: "apache2", hops: 2, config: apacheWith(`%h %{X-Forwarded-For}i %l %u %t \"%r\" %>s %b`),
+		always: []string{"--header-position=last"}, flags: []string{"--forwarded-for", "--missing-hops=1"},
+	},
+	"apache with JSON": {
+		kind: "apache2", hops: 2,
+		config: apacheWith(`{\"time\":\"%t\", \"ip\":\"%a\", \"xff\":\"%{X-Forwarded-For}i\", \"request\":\"%r\"}`),
+		always: []string{"--time-field=time", "--method-field=request", "--path-field=request", "--address-field=ip"},
+		flags:  []string{"--address-field=xff", "--missing-hops=1"},
+	},
 	"haproxy before weir proxy": {kind: "haproxy", hops: 2, flags: []string{"--forwarded-for"}, config: `
 global
   log stdout local0
@@ -133,7 +169,7 @@ func compareRefusals(t *testing.T, proxy loggingProxy, isBalanced bool) {
 		})
 		return len(lines) >= len(visitors)
 	})
-	requests, replayed := replayLogins(t, slices.Concat([]string{"--policy", rules, log}, proxy.flags))
+	requests, replayed := replayLogins(t, slices.Concat([]string{"--policy", rules, log}, proxy.always, proxy.flags))
 	if requests != len(visitors) || !maps.Equal(replayed, refused) {
 		t.Errorf("the replay refuses %v of %d requests, and the node %v, in\n%s", replayed, requests, refused, nodetest.ReadFile(t, log))
 	}
@@ -186,13 +222,16 @@ func (p *proxied) startWithWeirProxy(proxy loggingProxy, rules, log string) {
 	t, weir := p.t, p.net.At(1, 8000)
 	p.proxy = p.net.At(2, 8000)
 	p.startAPI()
-	nodetest.Run(t, nil, "proxy", "--policy", rules, "--listen", weir, "--admin", p.net.At(1, 8081),
+	nodetest.Run(t, nil, "proxy", "--policy", rules, "--in-memory", "--listen", weir, "--admin", p.net.At(1, 8081),
 		"--to", "http://"+p.net.At(3, 3000), "--trusted-hops", fmt.Sprint(proxy.hops))
 	awaitServer(t, "http://"+weir)
 	file := tempFile(t, "proxy.conf", strings.NewReplacer("HOST", p.host(2), "WEIR", weir, "LOG", log).Replace(proxy.config))
-	if proxy.kind == "haproxy" { // it logs only to syslog or standard output
+	switch proxy.kind {
+	case "haproxy": // it logs only to syslog or standard output
 		beside(t, exec.Command("sh", "-c", `exec haproxy -db -f "$0" >"$1"`, file, log))
-	} else {
+	case "apache2": // -X keeps it in one process, so that no worker outlives the test
+		beside(t, exec.Command("apache2", "-X", "-d", t.TempDir(), "-f", file))
+	default:
 		beside(t, proxyKinds()[proxy.kind].command(p, file))
 	}
 	awaitServer(t, "http://"+p.proxy)

@@ -28,6 +28,7 @@ func startWeirProxy(t *testing.T, line, policy, application string) string {
 func runWeirProxy(t *testing.T, line, policy, application, address string) *nodetest.Process {
 	t.Helper()
 	policy = regexp.MustCompile(`window: \w+`).ReplaceAllString(policy, "window: 365d")
+	line = strings.Replace(line, "--policy", "--in-memory --policy", 1) // for those windows
 	line = strings.NewReplacer("limits.yaml", tempFile(t, "limits.yaml", policy), "127.0.0.1:3000", application).Replace(line)
 	p := nodetest.Run(t, nil, append(strings.Fields(line)[1:], "--listen", address, "--admin", "127.0.0.1:0")...)
 	p.AwaitReady()

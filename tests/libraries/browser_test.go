@@ -2,6 +2,7 @@ package libraries
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"sync"
@@ -9,8 +10,11 @@ import (
 	"time"
 
 	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
+
+	"weir/tests/kit/effort"
 )
 
 // chromium starts the headless browser that all tests share, because a start takes seconds of CPU time.
@@ -65,7 +69,8 @@ func newBrowser(t *testing.T) *browser {
 		}
 	})
 	t.Cleanup(func() {
-		if err := chromedp.Cancel(ctx); err != nil {
+		// The library waits only briefly for a busy browser, which closes the window all the same.
+		if err := chromedp.Cancel(ctx); err != nil && !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("closing the window: %v", err)
 		}
 		reading.Wait()
@@ -74,13 +79,18 @@ func newBrowser(t *testing.T) *browser {
 	if _, err := chromedp.Call(ctx, emulation.SetFocusEmulationEnabled, emulation.SetFocusEmulationEnabledParams{Enabled: true}); err != nil {
 		t.Fatal(err)
 	}
+	// The page gives up a call after a few seconds, and then hides its forms. On a slow machine, the keys of a test would go nowhere.
+	patient := page.AddScriptToEvaluateOnNewDocumentParams{Source: "AbortSignal.timeout = () => new AbortController().signal"}
+	if _, err := chromedp.Call(ctx, page.AddScriptToEvaluateOnNewDocument, patient); err != nil {
+		t.Fatal(err)
+	}
 	return b
 }
 
 // do runs actions, each of which must succeed within the timeout.
 func (b *browser) do(actions ...chromedp.Action[chromedp.Void]) {
 	b.t.Helper()
-	ctx, cancel := context.WithTimeout(b.ctx, 90*time.Second)
+	ctx, cancel := context.WithTimeout(b.ctx, effort.Patience())
 	defer cancel()
 	if err := chromedp.Do(ctx, actions...); err != nil {
 		b.t.Fatal(err)
@@ -90,7 +100,7 @@ func (b *browser) do(actions ...chromedp.Action[chromedp.Void]) {
 // seen evaluates an expression in the page.
 func seen[T any](b *browser, expression string) T {
 	b.t.Helper()
-	ctx, cancel := context.WithTimeout(b.ctx, 90*time.Second)
+	ctx, cancel := context.WithTimeout(b.ctx, effort.Patience())
 	defer cancel()
 	v, err := chromedp.Run(ctx, chromedp.Evaluate[T](expression))
 	if err != nil {
@@ -119,9 +129,10 @@ func soon(b *browser, what string, get func(string) string, selector, want strin
 	b.t.Helper()
 	last := get(selector)
 	pause := 50 * time.Millisecond
-	for deadline := time.Now().Add(90 * time.Second); last != want; last = get(selector) {
+	for deadline := time.Now().Add(effort.Patience()); last != want; last = get(selector) {
 		if time.Now().After(deadline) {
-			b.t.Fatalf("not within 90 s: %s: the page shows\n%s\nwant\n%s", what, last, want)
+			whole := seen[string](b, "document.body.innerText")
+			b.t.Fatalf("never: %s: the page shows\n%s\nwant\n%s\nThe whole page:\n%.4000s", what, last, want, whole)
 		}
 		seen[bool](b, `(document.querySelector("#main")?.hidden ?? true) || document.dispatchEvent(new Event("visibilitychange"))`)
 		time.Sleep(pause)

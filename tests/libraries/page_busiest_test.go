@@ -30,6 +30,31 @@ func TestStatusPageShowsWhoIsBehindTheTraffic(t *testing.T) {
 	s.shows("#overrides b", "Network 203.0.113.0/24 is blocked")
 }
 
+func TestStatusPageNamesNobodyWhomChanceHasPicked(t *testing.T) {
+	needs(t, "chromium")
+	t.Parallel()
+	s := newShop(t, func(c *daemon.Config) {
+		c.Policy = nodetest.ParsePolicy(t, "version: 1\nbuckets: {user: {limit: 100, window: 1h}}")
+	})
+	var round []string
+	for account := range 89 {
+		round = append(round, `{"buckets":["user"],"caller":{"account":"`+strconv.Itoa(account)+`"}}`)
+	}
+	for range 26 {
+		s.post("/v1/decide", "["+strings.Join(round, ",")+"]")
+	}
+	s.nodes.Clock.Advance(5 * time.Second)
+	s.open("")
+	s.shows("#harm", "Refused in the last minute: 0 of 2,314 requests (0.0 %).")
+	s.shows("#first-busy :is(a, p)", "Nobody stands out")
+
+	for range 12 {
+		s.nodes.Check(nodetest.Array(256, `{"checks":[{"key":"k","limit":1,"window":"1h"}]}`))
+	}
+	s.nodes.Clock.Advance(5 * time.Second)
+	s.shows("#first-busy :is(a, p)", "Nobody stands out", "Most calls are checks or the like, which this does not examine.")
+}
+
 func TestStatusPageAnswersOnItsFirstScreen(t *testing.T) {
 	needs(t, "chromium")
 	t.Parallel()

@@ -78,6 +78,9 @@ func (s *shop) spend(org string, cost int) bool {
 // varying matches the random part of an override's name, and times of day.
 var varying = regexp.MustCompile(`(-|since |at )([0-9a-f]{6}\b|\d\d:\d\d(:\d\d)?( UTC)?)`)
 
+// slowDisk follows a change if a disk of a busy machine has taken over five seconds.
+const slowDisk = " The change is on one disk only, because no second one could be reached."
+
 // shows waits until the visible elements of a selector have these texts, with bars between them. On a busy machine a node
 // may be too late with its refusals, so shows then refreshes the view.
 func (b *browser) shows(selector string, want ...string) {
@@ -89,6 +92,7 @@ func (b *browser) shows(selector string, want ...string) {
 			}
 			[...document.querySelectorAll(%q)].filter((node) => node.checkVisibility() && node.textContent)
 			.map((node) => node.textContent).join("|")`, selector))
+		text = strings.Replace(text, slowDisk, "", 1)
 		return varying.ReplaceAllString(strings.ReplaceAll(text, "\u00a0", " "), "${1}N")
 	}, selector, strings.Join(want, "|"))
 }

@@ -174,7 +174,10 @@ func TestStatusPageExplainsFaults(t *testing.T) {
 	})
 
 	t.Run("slow", func(t *testing.T) {
-		s := b.scene(t, 2, func(c *daemon.Config) { c.ForwardTimeout = 0 }) // the default
+		s := b.scene(t, 2, func(c *daemon.Config) {
+			c.ForwardTimeout = 0    // the default
+			c.FailAfter = time.Hour // so the stopped node stays slow, however late the page looks
+		})
 		s.process(3)
 		s.Signal(s.Hide(3), syscall.SIGSTOP)
 		defer s.callers.Steady()()

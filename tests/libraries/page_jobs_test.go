@@ -155,7 +155,7 @@ func TestSupportIsAskedForAPlanThatWeirCannotKnow(t *testing.T) {
 	d.shows("#refund .error", "weir cannot know this, and it decides how much a request is worth.")
 	d.set("refund-plan", "flag PRO")
 	d.enter("refund-reason", "outage")
-	d.shows("#saved", "Refunded one request in api for account=1001.")
+	d.shows("#saved", "The use in api for account=1001 went from 50 to 49.")
 	same(t, "left", left(), "951")
 
 	d.click("#bars button")
@@ -188,14 +188,14 @@ func TestSupportRefundsOnlyWhatWasUsed(t *testing.T) {
 		d.enter("refund-reason", "outage")
 	}
 	refund("1")
-	d.shows("#saved, #bars .count", "Refunded 1 in tokens for team=red.", "102 of 200 (51 %)")
+	d.shows("#saved, #bars .count", "The use in tokens for team=red went from 103 to 102.", "102 of 200 (51 %)")
 	refund("500")
 	d.agrees("Refund all 102 used in tokens for team=red?")
-	d.shows("#saved, #bars .count", "Refunded 102 in tokens for team=red.", "0 of 200 (0 %)")
+	d.shows("#saved, #bars .count", "The use in tokens for team=red went from 102 to 0.", "0 of 200 (0 %)")
 	refund("500")
 	d.shows("#saved", "Nothing changed: team=red has used nothing in tokens.")
 	d.shows("#history tbody td:nth-child(n+3):nth-child(-n+5)",
-		"refund 102 in tokens", "102 used", "0 used", "refund 1 in tokens", "103 used", "102 used")
+		"refund tokens", "102 used", "0 used", "refund tokens", "103 used", "102 used")
 }
 
 func TestRefundAsksAgainIfTheCountHasGrown(t *testing.T) {
@@ -210,7 +210,7 @@ func TestRefundAsksAgainIfTheCountHasGrown(t *testing.T) {
 	d.post("/v1/decide", spend)
 	d.agrees("Refund all 50 used in tokens for team=red?")
 	d.agrees("Refund all 100 used in tokens for team=red?")
-	d.shows("#saved", "Refunded 100 in tokens for team=red.")
+	d.shows("#saved", "The use in tokens for team=red went from 100 to 0.")
 }
 
 func TestSupportRefundsABlockedCustomerButReadsNoOthersCount(t *testing.T) {
@@ -231,7 +231,7 @@ func TestSupportRefundsABlockedCustomerButReadsNoOthersCount(t *testing.T) {
 	d.click("#bars button")
 	d.set("refund-amount", "4")
 	d.enter("refund-reason", "outage")
-	d.shows("#saved", "Refunded 4 in monthly for org=acme.")
+	d.shows("#saved", "The use in monthly for org=acme went from 10 to 6.")
 }
 
 func TestSupportResetsTheCountOfThisMoment(t *testing.T) {

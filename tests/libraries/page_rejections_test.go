@@ -59,3 +59,16 @@ func TestStatusPageBeginsWithAFullNode(t *testing.T) {
 	soon(s.browser, "the headline", matches(`^\S+ is full, `), "#verdict", "true")
 	soon(s.browser, "the cause", matches(`may be wrong: .* capacity for new counts`), "#verdict", "true")
 }
+
+func TestStatusPageSaysThatRequestsWaitForASlot(t *testing.T) {
+	needs(t, "chromium")
+	t.Parallel()
+	const rules = `version: 1
+buckets: {exports: {limit: 2, hold: 5m, wait: 30s, key: [params.org]}}
+routes: {"POST /:org": [exports]}`
+	s := newShop(t, func(c *daemon.Config) { c.Policy = nodetest.ParsePolicy(t, rules) })
+	s.post("/v1/decide", nodetest.Array(2, `{"method":"POST","path":"/acme"}`))
+	s.post("/v1/overrides", `{"params":{"org":"acme"},"limits":{"exports":2}}`) // so that weir knows the limit
+	s.open("#params.org=acme")
+	s.shows("#reason", "Waiting: exports has 2 of 2 requests in progress. Further ones wait up to 30 s for a slot.")
+}

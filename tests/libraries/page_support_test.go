@@ -55,8 +55,10 @@ func TestStatusPageServesSupport(t *testing.T) {
 	s.shows("#refund .error", "Say why, such as a ticket.")
 	s.press("<b>outage</b>")
 	s.press("\r")
-	s.shows("#saved, #bars li:first-child .count", "Refunded 501 in monthly for org=acme.", "49,500 of 60,000 (82 %)")
+	s.shows("#saved, #bars li:first-child .count", "The use in monthly for org=acme went from 50,001 to 49,500.", "49,500 of 60,000 (82 %)")
+	s.shows("#previous tbody td:nth-child(2)", "1,234 of 5,000 (24 %)") // the dialog offers that period only if the page has it
 	s.click(first)
+	s.focuses("#refund-amount")
 	s.press("234\tP\twrong invoice\r")
 	s.shows("#previous tbody td:nth-child(2)", "1,000 of 5,000 (20 %)")
 	s.click("#bars li:last-child button")
@@ -70,8 +72,8 @@ func TestStatusPageServesSupport(t *testing.T) {
 	const now, january = "Thu, Feb 5, 2026, 00:00 UTC", " in the period until 2026-02-01 00:00 UTC"
 	s.shows("#history tbody :is(th, td)",
 		now, "anna", "reset burst", "2 of 60", "0 of 60", "a loop",
-		now, "anna", "refund 234 in monthly", "1,234"+january, "1,000"+january, "wrong invoice",
-		now, "anna", "refund 501 in monthly", "50,001 of 60,000", "49,500 of 60,000", "<b>outage</b>",
+		now, "anna", "refund monthly", "1,234"+january, "1,000"+january, "wrong invoice",
+		now, "anna", "refund monthly", "50,001 of 60,000", "49,500 of 60,000", "<b>outage</b>",
 		now, "anna", "set extra-N", "–", "monthly +10000, until 2026-03-01 00:00 UTC", "ticket 4711",
 		now, "billing (unverified)", "import", "–", "plan PRO", "contract 17")
 	s.legible("support reads the history")

@@ -187,7 +187,7 @@ func (b *browser) buckets() string {
 // keeps until the tab closes.
 func (b *browser) logIn() {
 	b.t.Helper()
-	f := protectedFleet(nodetest.NewCredentials(b.t), 3, false, "--policy=")
+	f := protectedFleet(nodetest.NewCredentials(b.t), 3, false, "--policy", "")
 	b.do(chromedp.Navigate("http://" + f.Net.At(1, 8081) + "/"))
 	focus := func(string) string { return seen[string](b, `document.activeElement?.id ?? ""`) }
 	soon(b, "it asks", focus, "focus", "token")

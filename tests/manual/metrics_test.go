@@ -40,6 +40,14 @@ func TestPageListsExactlyTheMetrics(t *testing.T) {
 		t.Fatal(err)
 	}
 
+	withQueue := nodetest.OneBy(t, "version: 1\nbuckets: {exports: {limit: 1, hold: 1m, wait: 1s}}")
+	_, scraped = nodetest.Get(t, "http://"+withQueue.Nodes[0].Self().Admin+"/metrics")
+	withWaits, err := parser.TextToMetricFamilies(strings.NewReader(scraped))
+	if err != nil {
+		t.Fatal(err)
+	}
+	maps.Copy(families, withWaits)
+
 	table := "| metric | meaning |\n|---|---|\n"
 	exists := map[string]bool{}
 	for _, name := range slices.Sorted(maps.Keys(families)) {

@@ -247,6 +247,7 @@ func TestProxySurvivesLongLivedRequests(t *testing.T) {
 		t.Run(fmt.Sprint(row.name, ",", row.mib), func(t *testing.T) {
 			eachProxy(t, row.mib, func(t *testing.T, s *site) {
 				all := gather(t, s.address, 7000, row.open)
+				same(t, "the proxy has served some of the crowd", all.served > 0, true)
 				(&crowd{conns: all.conns[:min(100, len(all.conns))]}).leave() // a visitor waits at the bound
 				s.expectService()
 			})
@@ -304,10 +305,14 @@ func sendOnly(text string) func(net.Conn) bool {
 	}
 }
 
-// shortLines returns 10,000 lines of a head.
+// longHeads is the warning that heads have filled their budget. Without it, a flood of lines has not reached that defence.
+const longHeads = "long headers"
+
+// shortLines returns lines of a head that take 3 KB on the wire, and many times as much in the proxy. They leave room for
+// further lines, because a head with more than 500 gets 431 at once, and then holds nothing.
 func shortLines() string {
 	var lines strings.Builder
-	for i := 0; lines.Len() < 60_000; i++ {
+	for i := range 490 {
 		fmt.Fprintf(&lines, "%x:\r\n", i)
 	}
 	return lines.String()
@@ -319,13 +324,16 @@ func TestProxySurvivesUnfinishedHeads(t *testing.T) {
 		connections int
 	}{
 		{"line", "A: " + string(filler[:60_000]), 2000},
-		{"lines", shortLines(), 2000},
+		{"lines", shortLines(), 7000},
 		{"cookies", cookies, 7000},
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			eachProxy(t, 256, func(t *testing.T, s *site) {
 				all := gather(t, s.address, row.connections, sendOnly("GET / HTTP/1.1\r\n"+row.text))
 				s.expectService()
+				if row.name == "lines" {
+					s.expectWarning(longHeads)
+				}
 				all.leave()
 				s.expectService()
 			})
@@ -351,6 +359,9 @@ func TestProxySurvivesHeadsOnIdleConnections(t *testing.T) {
 				for _, piece := range row.pieces {
 					all.send(piece)
 					s.expectService()
+				}
+				if row.name == "lines" {
+					s.expectWarning(longHeads)
 				}
 				all.leave()
 				s.expectService()

@@ -122,8 +122,10 @@ func TestNodeWaitsUntilItSeesExpectedMembers(t *testing.T) {
 		return body
 	}
 	waits := func() bool {
-		return strings.Contains(readyz(), `"status":503,"detail":"sees 1 of 2 expected members"`) && faultsAt(t, l.At(1, 8081)) ==
-			"alone: weir-1 sees 1 of 2 expected members, so it does not decide yet. "+l.At(2, 7946)+": connection refused. Check --join, --secret-file and port 7946"
+		const detail = `"status":503,"detail":"sees 1 of 2 expected members; start the others, or lower --expect"`
+		fault := "alone: weir-1 sees 1 of 2 expected members, so it does not decide yet. Start the others, or lower --expect. " +
+			l.At(2, 7946) + ": connection refused. Check --join, --secret-file and port 7946"
+		return strings.Contains(readyz(), detail) && faultsAt(t, l.At(1, 8081)) == fault
 	}
 
 	stopping, stop := context.WithCancel(t.Context())

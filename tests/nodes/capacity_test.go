@@ -95,7 +95,8 @@ func TestFullNodeThatMissesNoMemberAdvisesAPurge(t *testing.T) {
 	nodetest.Eventually(t, "the node drops counts", func() bool { return strings.Contains(board.Text(faults.Full), "so it drops") })
 	_, advice, _ := strings.Cut(board.Text(faults.Full), " so far. ")
 	same(t, "advice", advice, "After a flood of invented keys, run weir purge; otherwise add memory, or a node unless there is a primary. "+
-		"It also estimates the counts of keys that had no room, and wrongly refuses under 1 % of new keys")
+		"It also estimates the counts of keys that had no room. "+
+		"The estimates wrongly take at least a third of the limit from under 1 % of new keys, and all of it from under 1 %")
 }
 
 func TestStatusWarnsBeforeNamesAreFull(t *testing.T) {
@@ -206,14 +207,42 @@ func TestOperatorsSeeAndEndEstimates(t *testing.T) {
 	same(t, "before", metric("weir_estimate_bytes"), "0")
 
 	addCounts(nodetest.NewClient(t, c.Nodes[0].Self().HTTP), "flood", 5)
-	same(t, "bytes", metric("weir_estimate_bytes"), "262144")
-	same(t, "the share", metric("weir_estimate_wrong_ratio"), "0")
+	same(t, "bytes", metric("weir_estimate_bytes"), "18432") // two small sheets
+	for _, share := range []string{"weir_estimate_inflated_ratio", "weir_estimate_wrong_ratio"} {
+		same(t, share+" is under 1 %", regexp.MustCompile(`^0(\.00\d+)?$`).MatchString(metric(share)), true)
+	}
 	same(t, "uncounted", metric(`weir_full_total{policy="admit"}`), "0")
 	same(t, "some are estimated", metric(`weir_full_total{policy="estimate"}`) != "0", true)
-	const words = "estimates the counts of keys that had no room, and wrongly refuses under 1 % of new keys"
+	const words = "estimates the counts of keys that had no room. " +
+		"The estimates wrongly take at least a third of the limit from under 1 % of new keys, and all of it from under 1 %"
 	nodetest.Eventually(t, "the status says so", func() bool { return strings.Contains(faultsAt(t, admin), words) })
 
 	nodetest.PostBody(t, admin, "purge", "application/json", "{}")
 	same(t, "after a purge", metric("weir_estimate_bytes"), "0")
 	nodetest.Eventually(t, "the status follows", func() bool { return !strings.Contains(faultsAt(t, admin), words) })
+}
+
+func TestOperatorsSeeForgottenRefunds(t *testing.T) {
+	effort.Long(t)
+	t.Parallel()
+	rules := nodetest.ParsePolicy(t, "version: 1\nbuckets: {monthly: {limit: 20, window: 12h, key: [params.org]}}")
+	c := nodetest.Start(t, 1, rules, testclock.New(), func(config *daemon.Config) { config.MaxBuckets = 200 })
+	self := c.Nodes[0].Self()
+	send := func(action string, first int) {
+		var list []string
+		for org := first; org < first+1000; org++ {
+			list = append(list, fmt.Sprintf(`{"buckets":["monthly"],"params":{"org":"%d"},"action":%q}`, org, action))
+		}
+		nodetest.PostBody(t, self.HTTP, "decide", "application/json", "["+strings.Join(list, ",")+"]")
+	}
+	send("take", 0) // these keep the room
+	for first := 1000; first <= 20_000; first += 1000 {
+		send("take", first)
+		send("refund", first)
+	}
+	const forgotten = "12356" // of 20,000 credits, for which there are 7,644 places
+	_, metrics := nodetest.Get(t, "http://"+self.Admin+"/metrics")
+	same(t, "the metric", regexp.MustCompile(`\nweir_estimate_forgotten_refunds (.*)`).FindStringSubmatch(metrics)[1], forgotten)
+	const words = "They have had no room for " + forgotten + " of their refunds, so keys that rely on refunds may be locked out"
+	nodetest.Eventually(t, "the status says so", func() bool { return strings.Contains(faultsAt(t, self.Admin), words) })
 }

@@ -185,10 +185,12 @@ func TestUsageStaysIncompleteAfterAPurgeUntilItIsDismissed(t *testing.T) {
 		_, body := nodetest.Get(t, "http://"+admin+"/v1/usage")
 		return fmt.Sprint(nodetest.Parse[map[string]any](t, body)["incomplete"])
 	}
-	same(t, "after it", incomplete(), `[customers of "monthly" were left out in this period, because their names or counts found no capacity, were purged, or were lost; see weir dismiss]`)
+	same(t, "after it", incomplete(), `[customers of "monthly" were left out in this period, because their names or counts found `+
+		`no capacity, were purged, or were lost; see weir dismiss "monthly" lacks the units of the quota "monthly" `+
+		`(period: day, key: [account]), which an edit of the policy has replaced; see weir dismiss]`)
 	_, ofOne := nodetest.Get(t, "http://"+admin+"/v1/usage?account=real")
 	same(t, "the list of one customer", fmt.Sprint(nodetest.Parse[map[string]any](t, ofOne)["incomplete"]), incomplete())
 	nodetest.Eventually(t, "the fault", func() bool { return strings.Contains(faultsAt(t, admin), "left out of weir usage") })
-	same(t, "the dismissal", postFields(t, admin, "dismiss", ""), `{"partitions":0,"unreached":0,"gaps":1}`+"\n")
+	same(t, "the dismissal", postFields(t, admin, "dismiss", ""), `{"partitions":0,"unreached":0,"gaps":1,"replaced_quotas":1}`+"\n")
 	same(t, "after that", incomplete(), "[]")
 }

@@ -4,6 +4,9 @@
 // the policy. After each step both must have the same decisions and notices, and from time to time the same usage. A
 // failure prints the shortest schedule that rapid finds.
 //
+// One seed in four also runs with a folder, or each with -folder-every 1. Its files use the same names for routes, buckets and
+// operations, and share buckets of default.yaml. Its schedule also breaks and removes files.
+//
 // Further properties run the same schedules. The verdict of weir why and the preview of an override are those of the next
 // request, and an edit with a harmless preview refuses nobody.
 //

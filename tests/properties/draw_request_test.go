@@ -70,15 +70,16 @@ func (d dice) neighbour(r model.Request) model.Request {
 	return r
 }
 
-// customer draws the fields that stay the same over several requests: who calls, and with which plan.
-func (d dice) customer(p model.Policy, regular model.Request) model.Request {
+// customer draws the fields that stay the same over several requests: who calls which application, and with which plan.
+func (d dice) customer(f model.Folder, regular model.Request) model.Request {
 	r := regular
 	if d.oneIn(3) {
 		r = d.neighbour(regular)
 	}
+	r.Namespace = d.namespace(f)
 	r.Caller.Flags = pick(d, nil, nil, nil, []string{"PRO"}, []string{"PRO"}, []string{"TEAM"}, flags, []string{})
 	if d.oneIn(5) {
-		r.Limits = map[string]int64{pick(d, p.Buckets...).Name: d.limit()}
+		r.Limits = map[string]int64{pick(d, f.In(r.Namespace).Buckets...).Name: d.limit()}
 	}
 	if d.oneIn(4) {
 		r.BillingDay = pick(d, days...)
@@ -87,12 +88,16 @@ func (d dice) customer(p model.Policy, regular model.Request) model.Request {
 }
 
 // request draws the other fields.
-func (d dice) request(p model.Policy, customer model.Request) model.Request {
+func (d dice) request(f model.Folder, customer model.Request) model.Request {
 	r := customer
+	p := f.In(r.Namespace)
 	r.Action = pick(d, actions...)
-	if d.oneIn(4) {
+	switch {
+	case p.Routes == nil && d.oneIn(6): // an application has forgotten its prefix
+		r.Route = "GET /y"
+	case p.Routes == nil || d.oneIn(4):
 		r.Buckets = d.someBuckets(p)
-	} else {
+	default:
 		r.Route = pick(d, p.Routes...).Name
 	}
 	d.addCosts(p, &r)
@@ -101,6 +106,7 @@ func (d dice) request(p model.Policy, customer model.Request) model.Request {
 	}
 	r.CanWait = !d.oneIn(3) && slices.ContainsFunc(p.Buckets, func(b model.Bucket) bool { return b.Wait > 0 })
 	r.Known = d.oneIn(12)
+	r.Preflight = d.oneIn(6)
 	return r
 }
 
@@ -118,7 +124,7 @@ func (d dice) addCosts(p model.Policy, r *model.Request) {
 }
 
 // override draws one that mostly fits the policy. Its subject and name allow four at a time, beside a block.
-func (d dice) override(p model.Policy, now time.Time, lasts time.Duration) model.Override {
+func (d dice) override(p *model.Joined, now time.Time, lasts time.Duration) model.Override {
 	b := pick(d, p.Buckets...)
 	o := model.Override{Subject: pick(d, subjects...), Name: pick(d, "", "launch")}
 	if !b.CountsBy(o.Subject) {
@@ -140,6 +146,9 @@ func (d dice) override(p model.Policy, now time.Time, lasts time.Duration) model
 	}
 	for range 1 + d.below(2) {
 		pick(d, changes...)()
+	}
+	if len(p.Files) > 1 && d.oneIn(2) { // plans matter more in a folder, because its files may skip them
+		o.Flags = pick(d, flags[:1], flags[1:], flags[:1], flags[1:], flags)
 	}
 	return o
 }

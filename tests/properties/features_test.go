@@ -1,6 +1,7 @@
 package properties
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/netip"
 	"os"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"weir/leaky"
+	"weir/policy"
 	"weir/policy/file"
 	"weir/tests/kit/model"
 )
@@ -104,6 +106,15 @@ func (tr *trial) run(p *product, org string) (shown string) {
 	return shown
 }
 
+// getsPlace reports whether a further request of the trial waits for a slot, if its client can queue. The model's cannot.
+func (tr *trial) getsPlace(p *product) bool {
+	request := policy.Request{CanQueue: true}
+	p.must(json.Unmarshal([]byte(toJSON(tr.request)), &request))
+	d, err := p.next().Decide(p.t.Context(), &request)
+	p.must(err)
+	return d.Place != ""
+}
+
 // readTable returns the cells of the table of kinds and features, without links and backquotes.
 // Features that share a row of the page get a row each.
 func readTable(t *testing.T) (rows [][]string) {
@@ -165,6 +176,9 @@ func tryFeature(t *testing.T, p *product, kind *leaky.Traits, name string) strin
 	}
 	p.load(loaded)
 	shown := tr.run(p, kind.Name+" with "+name)
+	if kind.Tickets && tr.getsPlace(p) {
+		shown = strings.Replace(shown, "++-", "++w", 1)
+	}
 	if !strings.Contains(shown, feature.want) {
 		return fmt.Sprintf("it loads, and shows %q instead of %q", shown, feature.want)
 	}

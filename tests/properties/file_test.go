@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/tests/kit/foldertest"
 	"weir/tests/kit/model"
 )
 
@@ -32,10 +33,13 @@ func list[T any](items []T) string {
 
 // fileOf writes a policy as its author would.
 func fileOf(p model.Policy) string {
-	var top, buckets, routes strings.Builder
+	var top, buckets, routes, allowances strings.Builder
 	fmt.Fprintf(&top, "credentials: [%s]\n", model.OwnCredential)
 	if p.Mode != "" {
 		fmt.Fprintf(&top, "mode: %s\n", p.Mode)
+	}
+	if p.Shared != nil {
+		fmt.Fprintf(&top, "shared_buckets: %s\n", toJSON(p.Shared))
 	}
 	for _, b := range p.Buckets {
 		if b.Name == model.Global {
@@ -55,7 +59,38 @@ func fileOf(p model.Policy) string {
 		}
 		fmt.Fprintf(&routes, "  %s: %s\n", r.Name, list(items))
 	}
-	return "version: 1\n" + top.String() + "buckets:\n" + buckets.String() + "routes:\n" + routes.String()
+	for _, o := range p.Operations {
+		fmt.Fprintf(&allowances, "  %s: {tries: {kind: quota, key: account, limit: %d, window: %s}}\n", o.Name, o.Limit, o.Window)
+	}
+	text := "version: 1\n" + top.String() + section("buckets", &buckets) + section("routes", &routes) + section("allowances", &allowances)
+	if p.IsMalformed {
+		text += "typo: {\n"
+	}
+	return text
+}
+
+// section returns a field with its indented lines, or nothing if it has none.
+func section(name string, lines *strings.Builder) string {
+	if lines.Len() == 0 {
+		return ""
+	}
+	return name + ":\n" + lines.String()
+}
+
+func filesOf(f model.Folder) foldertest.Files {
+	files := make(foldertest.Files)
+	for namespace, p := range f {
+		files[fileName(namespace)] = fileOf(p)
+	}
+	return files
+}
+
+// textOf returns all files of a folder, each under its name.
+func textOf(f model.Folder) (text string) {
+	for _, namespace := range f.Namespaces() {
+		text += "# " + fileName(namespace) + ".yaml\n" + fileOf(f[namespace])
+	}
+	return text
 }
 
 func fieldsOf(b model.Bucket) (m mapping) {

@@ -187,12 +187,9 @@ func (s *schedule) peekAtEach(probes []probe) (results []model.Result) {
 
 // previewEdit makes an edit if its preview is harmless, and compares the next requests before and after it.
 func (s *schedule) previewEdit() {
-	next := s.editRoutes(s.policy)
-	if s.oneIn(2) || len(s.policy.Buckets) > 6 {
-		next = s.edit(s.policy)
-	}
-	loaded := s.parse(next)
-	if loaded == nil || s.model.MayRefill(next) {
+	namespace := s.anyNamespace(s.policy.Files)
+	next := s.parse(s.written.With(namespace, s.editRoutesOrBuckets(s.policy.Files[namespace])))
+	if next == nil || s.model.MayRefill(next.inForce) {
 		return
 	}
 	s.letNamesSettle()
@@ -200,11 +197,11 @@ func (s *schedule) previewEdit() {
 		s.settleShares(subject)
 	}
 	passing := slices.DeleteFunc(s.nextRequests(), func(r model.Request) bool { return !s.passes(r) })
-	effect := s.product.next().CustomerService().Previewer.OfPolicy(s.t.Context(), loaded)
+	effect := s.product.next().CustomerService().Previewer.OfPolicy(s.t.Context(), next.loaded)
 	if !effect.IsHarmless() {
 		return
 	}
-	s.load(next, loaded)
+	s.load(next)
 	for _, r := range passing {
 		s.same("that the request still passes", s.passes(r) || warnsOfLack(effect, s.last.Invalid), true)
 	}
@@ -220,6 +217,7 @@ func (s *schedule) nextRequests() (requests []model.Request) {
 	for _, route := range s.policy.Routes {
 		for _, r := range s.senders {
 			r.Action = model.Peek
+			r.Namespace = route.Namespace
 			r.Route = route.Name
 			requests = append(requests, r)
 		}
@@ -229,11 +227,23 @@ func (s *schedule) nextRequests() (requests []model.Request) {
 
 // passes peeks with the product and with the model, in which a peek can also move a share.
 func (s *schedule) passes(r model.Request) bool {
-	if !slices.ContainsFunc(s.policy.Routes, func(route model.Route) bool { return route.Name == r.Route }) {
+	if !slices.ContainsFunc(s.policy.Files[r.Namespace].Routes, func(route model.Route) bool { return route.Name == r.Route }) {
 		return false // the model knows no error for that
 	}
 	s.decide(r)
 	return s.last.Reason == "" && s.last.Invalid == ""
+}
+
+// editRoutesOrBuckets returns a file with one change. It lets no file grow much beyond six buckets.
+func (d dice) editRoutesOrBuckets(p model.Policy) model.Policy {
+	if p.Routes == nil {
+		return d.edit(p)
+	}
+	next := d.editRoutes(p)
+	if d.oneIn(2) || len(p.Buckets) > 6 {
+		return d.edit(p)
+	}
+	return next
 }
 
 // editRoutes returns the policy with another cost, list or name of a route, or with a new bucket on one.

@@ -117,6 +117,8 @@ func (p *product) advance(d time.Duration) {
 // sweep lets the nodes drop all counts that have expired.
 func (p *product) sweep() { time.Sleep(11 * time.Second) }
 
+func (p *product) policy() *policy.Policy { return p.limiters[0].Policy() }
+
 func (p *product) load(next *policy.Policy) {
 	for _, l := range p.limiters {
 		l.SetPolicy(next)
@@ -217,20 +219,56 @@ func (p *product) block(hash uint64, d time.Duration) {
 func (p *product) decide(requests []model.Request) (decisions []model.Decision) {
 	var batch limiter.Batch
 	for _, r := range requests {
-		var request policy.Request
+		request := policy.Request{Namespace: r.Namespace}
 		p.must(json.Unmarshal([]byte(toJSON(r)), &request))
 		batch.Add(&request)
 	}
 	p.next().DecideBatch(p.t.Context(), &batch)
 	for _, item := range batch.Items() {
-		if invalid, ok := errors.AsType[*policy.FieldError](item.Err); ok {
-			decisions = append(decisions, model.Decision{Invalid: invalid.Field})
+		if item.Err != nil {
+			decisions = append(decisions, model.Decision{Invalid: p.fieldOf(item.Err)})
 			continue
 		}
-		p.must(item.Err)
 		decisions = append(decisions, p.read(item.Decision.AppendJSON(nil)))
 	}
 	return decisions
+}
+
+// operate takes one unit from an operation.
+func (p *product) operate(namespace, name, account string) model.Outcome {
+	request := policy.OperationRequest{Namespace: namespace, Subject: policy.Subject{Account: account}}
+	d, err := p.next().Operate(p.t.Context(), name, &request)
+	if err != nil {
+		return model.Outcome{Invalid: p.fieldOf(err)}
+	}
+	r := d.Results[0]
+	if r.Bucket != name+"/tries" {
+		p.t.Fatalf("the operation %s of %q calls its rule %s", name, namespace, r.Bucket)
+	}
+	return model.Outcome{Allowed: d.Allowed(), Limit: r.Limit, Remaining: r.Remaining}
+}
+
+// check takes one unit from a key of /v1/check.
+func (p *product) check(c model.Check) model.Outcome {
+	var limit policy.Limit
+	fields := map[string]any{"key": c.Key, "limit": c.Limit, "cost": 1, string(c.Kind): c.Span.String()}
+	p.must(json.Unmarshal([]byte(toJSON(fields)), &limit))
+	checks := limiter.Checks{Namespace: c.Namespace, Limits: []policy.Limit{limit}}
+	if err := p.next().Check(p.t.Context(), &checks); err != nil {
+		return model.Outcome{Invalid: p.fieldOf(err)}
+	}
+	var answer struct{ Checks []model.Outcome }
+	p.must(json.Unmarshal(checks.AppendJSON(nil), &answer))
+	return answer.Checks[0]
+}
+
+// fieldOf returns the field that an error is about. Any other error fails the test.
+func (p *product) fieldOf(err error) string {
+	invalid, ok := errors.AsType[*policy.FieldError](err)
+	if !ok {
+		p.must(err)
+	}
+	return invalid.Field
 }
 
 // seconds is a duration in an answer.

@@ -14,8 +14,8 @@ func TestRefundsAcrossEditsAnswerLikeTheModel(t *testing.T) {
 	effort.Long(t)
 	view := viewOf(1)
 	refunds := 0
-	check(t, func(t *rapid.T, seed uint64, steps []uint64) {
-		s := startSchedule(t, view, newDice(seed, seed))
+	check(t, func(t *rapid.T, draw layout, seed uint64, steps []uint64) {
+		s := startSchedule(t, view, draw, newDice(seed, seed))
 		s.refundWherePossible()
 		for _, step := range steps[:len(steps)/8] {
 			s.dice = newDice(seed, step)
@@ -29,16 +29,19 @@ func TestRefundsAcrossEditsAnswerLikeTheModel(t *testing.T) {
 }
 
 func (s *schedule) refundWherePossible() {
-	next := s.policy
-	next.Mode = "all"
-	next.Buckets = slices.Clone(next.Buckets)
-	for i, b := range next.Buckets {
-		if b.Kind != model.Hold && b.Wait == 0 && b.Name != model.Global {
-			next.Buckets[i].RefundOn = []string{"401", "5xx"}
+	written := make(model.Folder)
+	for namespace, p := range s.written {
+		p.Mode = "all"
+		p.Buckets = slices.Clone(p.Buckets)
+		for i, b := range p.Buckets {
+			if b.Kind != model.Hold && b.Wait == 0 && b.Name != model.Global {
+				p.Buckets[i].RefundOn = []string{"401", "5xx"}
+			}
 		}
+		written[namespace] = p
 	}
-	if loaded := s.parse(next); loaded != nil {
-		s.load(next, loaded)
+	if next := s.parse(written); next != nil {
+		s.load(next)
 	}
 }
 

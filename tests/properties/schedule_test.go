@@ -13,14 +13,15 @@ import (
 	"go.uber.org/goleak"
 	"pgregory.net/rapid"
 
-	"weir/policy"
-	"weir/policy/file"
 	"weir/ring"
 	"weir/tests/kit/effort"
 	"weir/tests/kit/model"
 )
 
-var clusterEvery = flag.Int("cluster-every", 20, "run one in so many schedules on three nodes, which takes five times as long")
+var (
+	clusterEvery = flag.Int("cluster-every", 20, "run one in so many schedules on three nodes, which takes five times as long")
+	folderEvery  = flag.Int("folder-every", 4, "also run one in so many seeds with a folder of policies")
+)
 
 func TestMain(m *testing.M) {
 	for name, value := range map[string]string{"seed": "1", "checks": fmt.Sprint(effort.Rounds(110)), "steps": "100", "nofailfile": "true"} {
@@ -32,12 +33,12 @@ func TestMain(m *testing.M) {
 func TestLimiterAnswersLikeTheModel(t *testing.T) {
 	effort.Long(t)
 	alone, three := viewOf(1), viewOf(3)
-	check(t, func(t *rapid.T, seed uint64, steps []uint64) {
+	check(t, func(t *rapid.T, draw layout, seed uint64, steps []uint64) {
 		d, view := newDice(seed, seed), alone
 		if d.oneIn(*clusterEvery) {
 			view = three
 		}
-		s := startSchedule(t, view, d)
+		s := startSchedule(t, view, draw, d)
 		for _, step := range steps {
 			s.dice = newDice(seed, step)
 			s.step()
@@ -47,13 +48,19 @@ func TestLimiterAnswersLikeTheModel(t *testing.T) {
 }
 
 // check runs schedules in virtual time, and logs how many have ended early. Rapid draws others in their place.
-func check(t *testing.T, run func(t *rapid.T, seed uint64, steps []uint64)) {
+// Each seed runs with a single file, and some run with a folder, too.
+func check(t *testing.T, run func(t *rapid.T, draw layout, seed uint64, steps []uint64)) {
 	var begun, ended int
 	rapid.Check(t, func(t *rapid.T) {
 		seed, steps := drawSeeds(t)
 		begun++
-		rapid.SyncTest(t, func(t *rapid.T) { run(t, seed, steps) })
+		rapid.SyncTest(t, func(t *rapid.T) { run(t, dice.singleFile, seed, steps) })
 		ended++
+		if newDice(seed, ^seed).oneIn(*folderEvery) {
+			begun++
+			rapid.SyncTest(t, func(t *rapid.T) { run(t, dice.folder, seed, steps) })
+			ended++
+		}
 	})
 	t.Logf("%d of %d schedules have ended early", begun-ended, begun)
 }
@@ -77,11 +84,12 @@ type schedule struct {
 	log     []string
 
 	now       time.Time
-	policy    model.Policy
-	history   []model.Policy
+	written   model.Folder  // the files as their authors have left them
+	policy    *model.Joined // the versions that are in force
+	history   []*model.Joined
 	regular   model.Request
 	customer  model.Request              // who sends the next requests
-	last      model.Decision             // its waits suggest pauses
+	last      model.Decision             // has the operators' names; its waits suggest pauses
 	senders   []model.Request            // all so far, without their plans
 	refused   map[string][]model.Request // peeks like the takes that each bucket has refused; for "", an operator's block
 	taken     []receipt
@@ -97,17 +105,18 @@ type receipt struct {
 	decision model.Decision
 }
 
-func startSchedule(t *rapid.T, view *ring.View, d dice) *schedule {
+func startSchedule(t *rapid.T, view *ring.View, draw layout, d dice) *schedule {
 	s := &schedule{t: t, dice: d, holds: make(map[string]string), refused: make(map[string][]model.Request)}
-	var loaded *policy.Policy
-	for loaded == nil {
-		s.policy = d.policy()
-		loaded = s.parse(s.policy)
+	var first *version
+	for first == nil {
+		first = s.parse(draw(d))
 	}
+	s.written = first.written
+	s.policy = first.inForce
 	s.now = pick(d, starts...)
-	s.note("at %s, start %d nodes with\n%s", s.now.Format(time.RFC3339Nano), len(view.Members()), fileOf(s.policy))
-	s.model = model.New(s.policy, s.now)
-	s.product = startProduct(t, view, loaded, s.now)
+	s.note("at %s, start %d nodes with\n%s", s.now.Format(time.RFC3339Nano), len(view.Members()), textOf(s.written))
+	s.model = model.New(s.written, s.now)
+	s.product = startProduct(t, view, first.loaded, s.now)
 	s.regular = d.regular()
 	s.customer = s.newCustomer()
 	return s
@@ -120,6 +129,10 @@ func (s *schedule) step() {
 		slices.Repeat([]func(){s.askList, s.settle, s.changeCustomer, s.setOverride, s.editPolicy}, 2),
 		[]func(){s.removeOverride, s.compareUsage, s.block},
 	)
+	if s.hasNamespaces() {
+		steps = append(steps, slices.Repeat([]func(){s.changeNamespace}, 4)...)
+		steps = append(steps, s.askAstray, s.askOutside)
+	}
 	pick(s.dice, steps...)()
 }
 
@@ -135,21 +148,6 @@ func (s *schedule) same(what string, got, want any) {
 	if g, w := fmt.Sprintf("%+v", got), fmt.Sprintf("%+v", want); g != w {
 		s.t.Fatalf("%s differs\n\n%s\n\nlimiter: %s\nmodel:   %s", what, strings.Join(s.log, "\n"), g, w)
 	}
-}
-
-// parse returns nil if weir refuses the policy. The model must agree, and the error must name a remedy.
-func (s *schedule) parse(p model.Policy) *policy.Policy {
-	loaded, _, err := file.Parse("policy.yaml", []byte(fileOf(p)))
-	if want := p.Check(); (err == nil) != (want == nil) {
-		s.t.Fatalf("%s\nlimiter: %v\nmodel:   %v", fileOf(p), err, want)
-	}
-	if err != nil && !namesRemedy(err) {
-		s.t.Fatalf("%s\nthe error names no remedy: %v", fileOf(p), err)
-	}
-	if err != nil {
-		return nil
-	}
-	return loaded
 }
 
 // decide compares the answers to a list of requests, and their notices. It returns those of the product.
@@ -170,7 +168,7 @@ func (s *schedule) decide(requests ...model.Request) []model.Decision {
 	got := s.product.decide(sent)
 	var refused []model.Request
 	for i, r := range requests {
-		s.note("%d/%d %s", i+1, len(requests), toJSON(r))
+		s.note("%d/%d in %s: %s", i+1, len(requests), fileName(r.Namespace), toJSON(r))
 		want := s.model.Decide(r)
 		if want.Hold != "" && got[i].Hold != "" {
 			s.holds[want.Hold] = got[i].Hold
@@ -185,14 +183,14 @@ func (s *schedule) decide(requests ...model.Request) []model.Decision {
 		} else {
 			s.same("the decision", specified(r, got[i]), specified(r, want))
 		}
-		s.last = want
+		s.last = s.qualified(r, want)
 		if want.Hold != "" || !want.ReservedAt.IsZero() || want.Refundable != nil {
 			s.taken = append(s.taken, receipt{r, want})
 		}
 		if r.Action == model.Take && want.Reason != "" {
 			r.Action = model.Peek
 			refused = append(refused, r)
-			s.noteRefusal(r, got[i])
+			s.noteRefusal(r, s.qualified(r, got[i]))
 		}
 	}
 	s.compareNotices()
@@ -202,6 +200,15 @@ func (s *schedule) decide(requests ...model.Request) []model.Decision {
 		s.decide(r)
 	}
 	return got
+}
+
+// qualified returns the answer to a request with the names by which operators know its buckets.
+func (s *schedule) qualified(r model.Request, d model.Decision) model.Decision {
+	d.Results = slices.Clone(d.Results)
+	for i, result := range d.Results {
+		d.Results[i].Bucket = s.policy.Files.Qualify(r.Namespace, result.Bucket)
+	}
+	return d
 }
 
 // noteRefusal keeps a refused request without its costs.
@@ -231,7 +238,7 @@ func (s *schedule) overlap(requests []model.Request) bool {
 	refunds := s.has(func(b model.Bucket) bool { return b.RefundOn != nil })
 	takesAll := func(r model.Request) bool {
 		choosesOrder := refunds && len(r.Buckets) > 1
-		return s.policy.TakesAll(s.policy.BucketsOf(r)) || r.Mode == "all" || r.CanWait || choosesOrder
+		return s.policy.Files[r.Namespace].TakesAll(s.policy.BucketsOf(r)) || r.Mode == "all" || r.CanWait || choosesOrder
 	}
 	return len(requests) > 1 && len(s.policy.Buckets) > 1 && slices.ContainsFunc(requests, takesAll)
 }

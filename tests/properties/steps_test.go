@@ -5,13 +5,12 @@ import (
 	"slices"
 	"time"
 
-	"weir/policy"
 	"weir/tests/kit/model"
 )
 
 // ask sends a request, and sometimes repeats it, so that buckets are often full.
 func (s *schedule) ask() {
-	r := s.request(s.policy, s.customer)
+	r := s.request(s.policy.Files, s.customer)
 	for range pick(s.dice, 1, 1, 1, 1, 2, 5*int(min(s.scale, 4))) {
 		s.decide(r)
 	}
@@ -31,7 +30,7 @@ func (s *schedule) askList() {
 		if len(requests) > 0 && s.oneIn(2) {
 			requests = append(requests, pick(s.dice, requests...))
 		} else {
-			requests = append(requests, s.request(s.policy, pick(s.dice, customers...)))
+			requests = append(requests, s.request(s.policy.Files, pick(s.dice, customers...)))
 		}
 	}
 	if !slices.ContainsFunc(requests, s.mayHoldSlotInVain) && !s.has(countsAfterList) {
@@ -48,7 +47,7 @@ func countsAfterList(b model.Bucket) bool {
 // mayHoldSlotInVain reports whether a bucket can refuse a request that has taken a slot before. The manual lets the other
 // requests of a list find that slot occupied.
 func (s *schedule) mayHoldSlotInVain(r model.Request) bool {
-	if r.Action != model.Take || r.Mode == "all" || s.policy.Mode == "all" {
+	if r.Action != model.Take || r.Mode == "all" || s.policy.Files[r.Namespace].Mode == "all" {
 		return false
 	}
 	buckets := s.policy.BucketsOf(r)
@@ -88,7 +87,7 @@ func (s *schedule) settle() {
 	case s.now.Sub(take.decision.ReservedAt) < time.Minute: // a period that has ended keeps its count so long
 		r.Action = pick(s.dice, model.Charge, model.Refund)
 		r.ReservedAt = take.decision.ReservedAt
-		s.addCosts(s.policy, &r)
+		s.addCosts(s.policy.Files.In(r.Namespace), &r)
 	default:
 		return
 	}
@@ -121,7 +120,7 @@ func (s *schedule) advance(d time.Duration) {
 	s.product.advance(d)
 }
 
-// letNamesSettle waits before a change, because a node records only four changes of a name in a minute.
+// letNamesSettle waits before a change, because nodes postpone the writes of a name that changes often.
 func (s *schedule) letNamesSettle() {
 	if s.hasKind(model.Period) && !s.isHurried {
 		s.advance(time.Minute)
@@ -130,7 +129,7 @@ func (s *schedule) letNamesSettle() {
 
 // newCustomer draws a customer, and notes its sender.
 func (s *schedule) newCustomer() model.Request {
-	customer := s.dice.customer(s.policy, s.regular)
+	customer := s.dice.customer(s.policy.Files, s.regular)
 	sender := model.Request{Caller: customer.Caller, Email: customer.Email, Params: customer.Params}
 	sender.Caller.Flags = nil
 	s.senders = appendNew(s.senders, sender)
@@ -140,6 +139,29 @@ func (s *schedule) newCustomer() model.Request {
 func (s *schedule) changeCustomer() {
 	s.letNamesSettle()
 	s.customer = s.newCustomer()
+}
+
+// changeNamespace lets the same customer go on in any application.
+func (s *schedule) changeNamespace() {
+	s.letNamesSettle()
+	s.customer.Namespace = s.namespace(s.policy.Files)
+	s.customer.Limits = nil
+}
+
+// askAstray sends a request that reaches beyond its namespace.
+func (s *schedule) askAstray() { s.decide(s.stray(s.policy, s.request(s.policy.Files, s.customer))) }
+
+// askOutside takes from an operation, or from a key of /v1/check. It does the same in several namespaces.
+func (s *schedule) askOutside() {
+	const account = "carl" // no override or block concerns him
+	namespaces := append(s.policy.Files.Namespaces(), "wiki")
+	name, c := pick(s.dice, operations...), s.check()
+	for range 1 + s.below(2*len(namespaces)) {
+		c.Namespace = pick(s.dice, namespaces...)
+		s.note("in %s: the operation %s, and the check %+v", fileName(c.Namespace), name, c)
+		s.same("the operation", s.product.operate(c.Namespace, name, account), s.model.Operate(c.Namespace, name, account))
+		s.same("the check", s.product.check(c), s.model.Check(c))
+	}
 }
 
 func (s *schedule) setOverride() {
@@ -179,27 +201,4 @@ func (s *schedule) block() {
 	s.note("block %s for %s", toJSON(caller), lasts)
 	s.product.blockCaller(caller, lasts)
 	s.model.BlockCaller(caller, lasts)
-}
-
-// editPolicy changes one thing, or goes back to an earlier policy.
-func (s *schedule) editPolicy() {
-	next := s.edit(s.policy)
-	if len(s.history) > 0 && s.oneIn(4) {
-		next = s.history[len(s.history)-1]
-	}
-	loaded := s.parse(next)
-	if loaded == nil || s.model.MayRefill(next) {
-		return
-	}
-	s.letNamesSettle()
-	s.load(next, loaded)
-}
-
-func (s *schedule) load(next model.Policy, loaded *policy.Policy) {
-	s.note("edit the policy:%s", changedLines(fileOf(s.policy), fileOf(next)))
-	s.product.load(loaded)
-	s.model.Load(next)
-	s.history = append(s.history, s.policy)
-	s.policy = next
-	s.taken = nil // their buckets may be gone
 }

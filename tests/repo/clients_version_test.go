@@ -11,7 +11,7 @@ import (
 
 // pip and npm take a package of the same version for the same code, and keep the old one.
 func TestClientsCarryTheNumberOfTheComingRelease(t *testing.T) {
-	releases := strings.Split(strings.TrimSpace(nodetest.ReadFile(t, "../../internal/features/releases.txt")), "\n")
+	releases := strings.Split(strings.TrimSpace(nodetest.ReadFile(t, "../../internal/releases/releases.txt")), "\n")
 	var major, minor int
 	if _, err := fmt.Sscanf(releases[len(releases)-1], "%d.%d", &major, &minor); err != nil {
 		t.Fatal(err)

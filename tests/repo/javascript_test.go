@@ -39,6 +39,9 @@ func TestTypeScriptDeclaresEveryMemberOfRequests(t *testing.T) {
 // members returns the JSON members of a struct with their types.
 func members(of string, t reflect.Type) (list []string) {
 	for field := range t.Fields() {
+		if field.Tag.Get("json") == "-" {
+			continue
+		}
 		name, value := of+field.Tag.Get("json"), field.Type
 		if value.Kind() == reflect.Pointer {
 			value = value.Elem()

@@ -147,7 +147,7 @@ func TestNodesSendNoPersonalDataInTheClear(t *testing.T) {
 		t.Run(tt.what, func(t *testing.T) {
 			t.Parallel()
 			p := nodetest.NewCredentials(t)
-			f := newFleet(t, 0, append(tt.flags(p), "--policy=", "--log-level", "debug")...)
+			f := newFleet(t, 0, append(tt.flags(p), "--policy", "", "--log-level", "debug")...)
 			f.Token = nodetest.AdminToken
 			if tt.members == nil {
 				f.Web, f.HTTP = "https", p.Client(p.CA)

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"weir/tests/kit/nodetest"
+	"weir/tests/kit/systemtest"
 )
 
 // promtool runs promtool, which must succeed.
@@ -168,13 +169,21 @@ func sendInvalidRequests(t *testing.T, f *fleet) {
 	f.Token = token
 }
 
+// endWait sends the last try of a request that has waited for a slot.
+func endWait(f *fleet) {
+	const lastTry = `{"buckets":["jobs"],"caller":{"account":"1"},"place":"000000000000000100000000","waited":1}`
+	nodetest.ReadAnswer(f.Send(http.MethodPost, f.Net.At(1, 8080)+"/v1/decide", strings.NewReader(lastTry)))
+}
+
 // All queries of the dashboard and the rules must return data.
 func TestPrometheusAlertsWhenANodeDies(t *testing.T) {
 	needs(t, "prometheus", "promtool")
 	t.Parallel()
 	p := nodetest.NewCredentials(t)
 	p.Write("shop.yaml", []byte("domain: shop\ndescriptors: [{key: user, rate_limit: {unlimited: true}}]"))
-	f := protectedFleet(p, 3, true, "--forward-auth", "--envoy", "127.0.0.1:0", "--envoy-config", p.Path("shop.yaml"))
+	p.Write("policy.yaml", []byte(strings.Replace(systemtest.FleetRules, "buckets: {", "buckets: {jobs: {limit: 1, hold: 1h, wait: 1m}, ", 1)))
+	f := protectedFleet(p, 3, true, "--forward-auth", "--envoy", "127.0.0.1:0", "--envoy-config", p.Path("shop.yaml"),
+		"--policy", p.Path("policy.yaml"))
 	f.AwaitAgreement(3, 1, 2, 3)
 	f.Spend(0, 10, 1)
 	sendInvalidRequests(t, f)
@@ -196,6 +205,7 @@ func TestPrometheusAlertsWhenANodeDies(t *testing.T) {
 			expression := dashboardVariables.Replace(target.Expr)
 			eventually(t, "there is data for "+expression, func() bool {
 				f.Each(0, 1, false, func(int, nodetest.Decision) {}) // some panels are empty without traffic
+				endWait(f)
 				return len(s.query(expression)) > 0
 			})
 			expressions++

@@ -212,7 +212,7 @@ func TestMachineThatRanWithoutASecretJoinsACluster(t *testing.T) {
 	m.expectAll("in the cluster", 1, 2, 3)
 }
 
-func TestChownBringsEverythingBackAfterARunAsRoot(t *testing.T) {
+func TestNodeStartsOnlyAfterChownIfItHasRunAsRoot(t *testing.T) {
 	needsRoot(t)
 	m := newMachines(t)
 	const user = 54321 // it has no name
@@ -226,56 +226,24 @@ func TestChownBringsEverythingBackAfterARunAsRoot(t *testing.T) {
 		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: user, Gid: user}}
 		return nodetest.RunCmd(t, cmd)
 	}
-	start := func() {
-		d := launch()
-		d.AwaitReady()
-		m.Show(1, d)
-	}
-	chown := func(suffixes ...string) {
-		for _, suffix := range suffixes {
-			m.must(os.Chown(m.snapshot(1)+suffix, user, user))
-		}
-	}
 	const remedy = "Make the user 54321 the owner of all files DIR/snapshot1*, and let it read and write them and their folder"
-	const restart = remedy + ". Then restart the node " +
-		"(to keep the changes since its start, restart one node at a time, " +
-		"or on a single node run weir backup before and weir restore afterwards)"
 	m.startAlone(1)
 	m.fill(1)
 	m.Leave(1)
 
+	for _, suffix := range []string{".estimates", ".notices"} {
+		m.must(os.WriteFile(m.snapshot(1)+suffix, nil, 0o600))
+	}
+	for _, suffix := range []string{".lock", "", ".changes", ".records", ".estimates", ".notices"} {
+		d := launch()
+		same(t, "the exit status", fmt.Sprint(d.Wait()), "2")
+		_, refusal, _ := strings.Cut(strings.ReplaceAll(d.Stderr.String(), m.dir, "DIR"), "open ")
+		same(t, "the refusal", refusal, "DIR/snapshot1"+suffix+": permission denied. "+remedy+"\n")
+		m.must(os.Chown(m.snapshot(1)+suffix, user, user))
+	}
 	d := launch()
-	d.Wait()
-	_, refusal, _ := strings.Cut(strings.ReplaceAll(d.Stderr.String(), m.dir, "DIR"), "open ")
-	same(t, "the lock", refusal, "DIR/snapshot1.lock: permission denied. "+remedy+"\n")
-
-	chown(".lock")
-	start()
-	same(t, "the snapshot", m.faults(1)["snapshot"],
-		"cannot use its snapshot DIR/snapshot1 (permission denied), and saves nothing over it. "+restart)
-	m.Spend(customers+1, customers+2, 1)
-	eventually(t, "the loss points to that advice", func() bool {
-		return strings.Contains(m.faults(1)["lost"], "began anew. If a node cannot use its snapshot, follow the advice of that fault first.")
-	})
-	same(t, "the records", m.faults(1)["records"],
-		"cannot use its records in DIR/snapshot1.records (permission denied), and saves nothing over them. "+
-			"It has only the overrides that other nodes send. "+restart)
-	m.stop(1)
-
-	chown("", ".records")
-	start()
-	same(t, "the changes", m.faults(1)["snapshot"],
-		"cannot use its snapshot DIR/snapshot1 (cannot read DIR/snapshot1.changes: permission denied), "+
-			"and saves nothing over it. "+restart)
-	m.Spend(customers, customers+1, 1)
-	backup := filepath.Join(m.dir, "backup")
-	m.command(1, "backup", backup)
-	m.stop(1)
-
-	chown(".changes")
-	start()
-	m.command(1, "restore", backup)
-	m.Expect("counted meanwhile", customers, customers+1, fleetLimit-1)
+	d.AwaitReady()
+	m.Show(1, d)
 	m.awaitNoFaults(1)
 	m.expectAll("after chown", 1)
 }

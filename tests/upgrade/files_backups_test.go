@@ -59,6 +59,9 @@ var fifthLists = append([]string{
 // fifthRestored is what the release reports when it restores its backup into an empty node.
 const fifthRestored = "[{buckets 140 0 0 0} {blocks 2 0 0 0} {overrides 6 0 0 0} {names 6 0 0 0} {history 17 0 0 0}]"
 
+// restoredWithPace has one more word, because from 0.22 on a check with a burst also stores its pace.
+const restoredWithPace = "[{buckets 141 0 0 0} {blocks 2 0 0 0} {overrides 6 0 0 0} {names 6 0 0 0} {history 17 0 0 0}]"
+
 func TestBackupsOfReleasesRestoreWhole(t *testing.T) {
 	effort.Long(t)
 	t.Parallel()

@@ -46,9 +46,14 @@ func TestSnapshotsOfReleasesKeepMembersAndAuthors(t *testing.T) {
 func (s stored) startMember(t *testing.T, data string) string {
 	snapshot := filepath.Join(t.TempDir(), "snapshot")
 	s.copyFiles(t, data, snapshot)
+	return s.startOn(t, snapshot, memberPolicy)
+}
+
+// startOn runs a current node on a snapshot and the files beside it, at the time of the snapshot. It returns the admin address.
+func (s stored) startOn(t *testing.T, snapshot, policy string) string {
 	const wallClockAt = 36 // see package snapshot
-	saved := binary.BigEndian.Uint64([]byte(nodetest.ReadFile(t, data)[wallClockAt:]))
-	return nodetest.Start(t, 1, nodetest.ParsePolicy(t, memberPolicy), nil, func(c *daemon.Config) {
+	saved := binary.BigEndian.Uint64([]byte(nodetest.ReadFile(t, snapshot)[wallClockAt:]))
+	return nodetest.Start(t, 1, nodetest.ParsePolicy(t, policy), nil, func(c *daemon.Config) {
 		c.Name = "one"
 		c.Snapshot = snapshot
 		c.Credentials.Secret = s.files(t, "2d") + "/secret"
@@ -104,7 +109,11 @@ func (s stored) recordMember(t *testing.T, data string) {
 
 // copyFiles copies a snapshot with the files that belong to it.
 func (s stored) copyFiles(t *testing.T, from, to string) {
-	for _, suffix := range s.suffixes() {
+	copySuffixes(t, from, to, s.suffixes()...)
+}
+
+func copySuffixes(t *testing.T, from, to string, suffixes ...string) {
+	for _, suffix := range suffixes {
 		putFile(t, to+suffix, nodetest.ReadFile(t, from+suffix))
 	}
 }

@@ -20,7 +20,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/protobuf/encoding/protojson"
 
-	"weir/internal/features"
+	"weir/internal/releases"
 	"weir/node"
 	"weir/node/daemon"
 	"weir/tests/kit/effort"
@@ -29,7 +29,7 @@ import (
 
 // For each release, tests/testdata/releases has the files that its binary wrote, and the answers that it
 // gave after loading it. The tests stop the clock at the time of the snapshot, so its periods never end.
-// To add a release:
+// To add a release, run this in the first half of a minute, because some samples have a period of a minute:
 //
 //	WEIR_TEST_PROGRAM=/path/to/its/weir go test ./tests/upgrade -run OfReleases -record COMMIT
 var record = flag.String("record", "", "write the test data of this release")
@@ -50,8 +50,9 @@ type stored struct {
 	operations []operation // made after the samples
 	restored   string      // the contents of its backup; a release without backups has none
 
-	roll bool // the release saves the names of the members, and whether an author is verified
-	gaps bool // the release records that a list of usage lacks customers
+	roll      bool // the release saves the names of the members, and whether an author is verified
+	gaps      bool // the release records that a list of usage lacks customers
+	estimates bool // the release saves FILE.estimates
 }
 
 // sample is a request. The release got it with the further fields in spend.
@@ -174,12 +175,17 @@ var storedBy = forAllReleases(map[string]stored{
 		overrides: fourthOverrides, changes: fifthChanges, lists: fifthLists, operations: fifthOperations, restored: fifthRestored,
 		roll: true, gaps: true,
 	},
+	"5e3b97e": {
+		format: 3, buckets: fifthBuckets, routes: `, "POST /parts": [parts]`, domain: secondDomain, samples: fifthSamples, tallies: true,
+		overrides: fourthOverrides, changes: fifthChanges, lists: fifthLists, operations: fifthOperations, restored: restoredWithPace,
+		roll: true, gaps: true, estimates: true,
+	},
 })
 
 func forAllReleases(all map[string]stored) map[string]stored {
-	for i, commit := range features.Commits {
+	for i, commit := range releases.Commits {
 		if _, hasChanged := all[commit]; !hasChanged {
-			all[commit] = all[features.Commits[i-1]]
+			all[commit] = all[releases.Commits[i-1]]
 		}
 	}
 	return all

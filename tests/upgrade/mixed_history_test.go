@@ -35,7 +35,7 @@ func goBackWithOverrides(t *testing.T, old, current version) {
 	}
 	f.AwaitAgreement(3, 1, 2, 3)
 	importLimit(1, 10)
-	weir(2, "override set --param org=org1 --name launch --extra monthly=7")
+	weir(2, "override set --param org=org1 --name launch --extra monthly=7 --for 90d")
 	weir(3, "override remove --param org=org2")
 
 	f.Leave(1)
@@ -46,7 +46,7 @@ func goBackWithOverrides(t *testing.T, old, current version) {
 	f.AwaitAgreement(3, 1, 2, 3)
 	same(t, "what the older node has pulled", weir(1, "override list --csv"), weir(2, "override list --csv"))
 	importLimit(2, 20)
-	weir(3, "override set --param org=org1 --name launch --extra monthly=8")
+	weir(3, "override set --param org=org1 --name launch --extra monthly=8 --for 90d")
 	overrides, history := weir(2, "override list --csv"), weir(2, "history --param org=org1")
 	same(t, "lines", fmt.Sprint(strings.Count(overrides, "\n"), " ", strings.Count(history, "after:")), "502 4")
 	nodetest.Eventually(t, "the older node has the later changes", func() bool { return weir(1, "override list --csv") == overrides })

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"testing"
 
@@ -69,10 +68,8 @@ func (l *ledger) expectUsage(node int) {
 	if status != http.StatusOK || json.Unmarshal([]byte(text), &list) != nil {
 		l.T.Fatalf("usage at node %d: HTTP %d %.200s", node, status, text)
 	}
-	isMixed := slices.ContainsFunc(l.nodes(), func(other int) bool { return l.versions[other] != "current" })
-	doubts := strings.Contains(strings.Join(list.Incomplete, "\n"), "runs an earlier release")
-	if want := isMixed && l.versions[node] == "current"; doubts != want {
-		l.T.Fatalf("node %d of %s gives these reasons for an incomplete list: %q", node, l.versions[node], list.Incomplete)
+	if len(list.Incomplete) > 0 {
+		l.T.Fatalf("node %d of %s calls its list incomplete: %q", node, l.versions[node], list.Incomplete)
 	}
 	listed := map[string]int64{}
 	for _, row := range list.Usage {
@@ -94,22 +91,19 @@ func (l *ledger) counters(name string) *counters {
 	panic("no counters called " + name)
 }
 
-// overrideWithoutStorage upgrades two nodes that have no --snapshot. The release does not say whether it has one, so
-// overrides are refused only after the last upgrade.
+// overrideWithoutStorage has both versions refuse an override in a cluster in which no node has --snapshot.
 func overrideWithoutStorage(t *testing.T, old, current version) {
 	f := newFleet(t, 0)
-	set := func() int {
-		body := strings.NewReader(`{"account": "ann", "limits": {"item::id": 30}}`)
-		status, _ := nodetest.ReadAnswer(f.Send(http.MethodPost, f.Net.At(2, 8081)+"/v1/overrides", body))
-		return status
+	for i, v := range []version{old, current} {
+		f.Binary = v.binary
+		f.Start(i+1, "--in-memory=false")
 	}
-	f.Binary = old.binary
-	f.Start(1)
-	f.Binary = current.binary
-	f.Start(2, "--in-memory=false")
 	f.AwaitAgreement(2, 1, 2)
-	same(t, "beside the release", set(), http.StatusOK)
-	f.Leave(1)
-	f.Start(1, "--in-memory=false")
-	nodetest.Eventually(t, "the override is refused", func() bool { return set() == http.StatusBadRequest })
+	for node := 1; node <= 2; node++ {
+		nodetest.Eventually(t, fmt.Sprintf("node %d refuses the override", node), func() bool {
+			body := strings.NewReader(`{"account": "ann", "limits": {"item::id": 30}}`)
+			status, _ := nodetest.ReadAnswer(f.Send(http.MethodPost, f.Net.At(node, 8081)+"/v1/overrides", body))
+			return status == http.StatusBadRequest
+		})
+	}
 }

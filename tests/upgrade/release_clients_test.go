@@ -52,12 +52,10 @@ var (
 	declaredType = regexp.MustCompile(`(?m)^export (?:declare )?(?:abstract )?(?:interface|type|class) (\w+)(<)?`)
 	exportedList = regexp.MustCompile(`(?m)^export (?:type )?\{([^}]*)\}`)
 	exportedFile = regexp.MustCompile(`(?m)^export (?:type )?\* from "(.*)\.js";`)
-
-	deprecatedMember = regexp.MustCompile(`/\*\* @deprecated .*\n.*;\n`)
 )
 
 // compareJavaScriptNames compiles a program that needs every entry point of a release in the current client,
-// with all its values, types and their members. It leaves out the members that the release marks as deprecated.
+// with all its values, types and their members.
 func compareJavaScriptNames(t *testing.T, release, current version) {
 	old, dir := systemtest.BuildJavaScript(t, release.dir), systemtest.BuildJavaScript(t, current.dir)
 	var manifest struct{ Exports map[string]any }
@@ -68,9 +66,7 @@ func compareJavaScriptNames(t *testing.T, release, current version) {
 	files, _ := filepath.Glob(old + "/dist/*.d.ts")
 	inFolders, _ := filepath.Glob(old + "/dist/*/*.d.ts")
 	for _, file := range slices.Concat(files, inFolders) {
-		text := deprecatedMember.ReplaceAllString(nodetest.ReadFile(t, file), "")
-		putFile(t, file, text)
-		for _, m := range declaredType.FindAllStringSubmatch(text, -1) {
+		for _, m := range declaredType.FindAllStringSubmatch(nodetest.ReadFile(t, file), -1) {
 			arguments[m[1]] = strings.Replace(m[2], "<", "<any>", 1)
 		}
 	}

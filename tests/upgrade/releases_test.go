@@ -2,6 +2,7 @@ package upgrade
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -33,20 +34,23 @@ func TestReleasesKeepWorking(t *testing.T) {
 	run("quotas through kills", func(t *testing.T) { killInMixedCluster(t, old, current) })
 	run("quotas through stops of all", func(t *testing.T) { switchAllAtOnce(t, old, current) })
 	run("refunds across versions", func(t *testing.T) { refundInMixedCluster(t, old, current) })
+	run("namespaces in a mixed cluster", func(t *testing.T) { mixWithNamespaces(t, old, current) })
+	run("namespaces through going back", func(t *testing.T) { goBackWithNamespaces(t, old, current) })
+	run("queues in a mixed cluster", func(t *testing.T) { queueInMixedCluster(t, old, current) })
 	run("counts and records in a mixed cluster", func(t *testing.T) { mixWithRecords(t, old, current) })
 	run("overrides through going back", func(t *testing.T) { goBackWithOverrides(t, old, current) })
 	run("overrides without storage", func(t *testing.T) { overrideWithoutStorage(t, old, current) })
 	run("blocks and backups in a mixed cluster", func(t *testing.T) { backUpMixedCluster(t, old, current) })
 	run("answers about blocks, history and previews", func(t *testing.T) { compareSupportAnswers(t, old, current) })
+	run("estimates through going back", func(t *testing.T) { switchWithEstimates(t, old, current) })
+	run("refunded estimates through going back", func(t *testing.T) { switchWithCredits(t, old, current) })
+	run("estimates in a mixed cluster", func(t *testing.T) { estimateInMixedCluster(t, old, current) })
 	run("the proxy's snapshot", func(t *testing.T) { switchProxies(t, old, current) })
-	run("flags", func(t *testing.T) {
-		promised := old.flags(t)
-		delete(promised, "weir serve --expect= default 1") // it now depends on --join, as Upgrading says
-		expectSubset(t, promised, current.flags(t))
-	})
+	run("flags", func(t *testing.T) { expectSubset(t, old.flags(t), current.flags(t)) })
 	run("JavaScript names", func(t *testing.T) { compareJavaScriptNames(t, old, current) })
 	run("Python", func(t *testing.T) { checkPython(t, old, current) })
 	run("answers and metrics", func(t *testing.T) { expectSubset(t, old.answers(t, old), current.answers(t, old)) })
+	run("Go examples of the coming release", func(t *testing.T) { current.runGoExamplesOf(t, current) })
 	for _, v := range []version{old, current} {
 		run("commands of "+v.name, func(t *testing.T) { v.runCommandsOf(t, old) })
 		run("JavaScript client of "+v.name, func(t *testing.T) { v.runTypeScriptOf(t, old) })
@@ -72,7 +76,7 @@ func distantDay() int { return time.Now().AddDate(0, 0, 14).Day() }
 func (v version) runCommandsOf(t *testing.T, release version) {
 	policy := tempFile(t, "policy.yaml", nodetest.ReadFile(t, release.testdata(".yaml")))
 	net := nodetest.NewLoopback(t)
-	nodetest.Run(t, nil, net.Flags(1, "--policy", policy, "--in-memory")...).AwaitReady()
+	nodetest.Run(t, nil, net.Flags(1, "--policy", policy)...).AwaitReady()
 	env := []string{"WEIR_HTTP=" + net.At(1, 8080), "WEIR_ADMIN=" + net.At(1, 8081), "weir=" + v.binary, "policy=" + policy}
 	env = append(env, fmt.Sprint("billing_day=", distantDay()))
 	script := nodetest.RunLine(t, env, "bash", "-exo", "pipefail", release.testdata(".bash"))
@@ -81,13 +85,24 @@ func (v version) runCommandsOf(t *testing.T, release version) {
 	}
 }
 
+var packageClause = regexp.MustCompile(`(?m)^package \w+$`)
+
+// goExamples returns the file example_test.go of the Go client, wherever v has it below that folder.
+func (v version) goExamples(t *testing.T) string {
+	found := splitLines(outputIn(t, v.dir, "find", "clients/go", "-name", "example_test.go"))
+	if len(found) != 1 {
+		t.Fatalf("want one file of examples in %s, found %q", v.name, found)
+	}
+	return nodetest.ReadFile(t, v.dir+"/"+found[0])
+}
+
 // runGoExamplesOf runs the examples of a release with the client of v, against current nodes.
 func (v version) runGoExamplesOf(t *testing.T, release version) {
 	dir := t.TempDir()
-	examples := nodetest.ReadFile(t, release.dir+"/clients/go/example_test.go")
-	for _, kit := range []string{"internal/testkit", "tests/kit"} { // the former up to release 0.21
-		examples = strings.Replace(examples, `"weir/`+kit+`/nodetest"`, "", 1) // node_test.go stands in for it
-	}
+	examples := packageClause.ReplaceAllString(release.goExamples(t), "package weir_test")
+	examples = strings.Replace(examples, `"weir/tests/kit/nodetest"`, "", 1) // node_test.go stands in for it
+	// Upgrading tells a program that revokes sessions to say so in its policy.
+	examples = strings.Replace(examples, "global: {limit: 2, window: 1h}", "global: {limit: 2, window: 1h, effect: revoke_session}", 1)
 	putFile(t, dir+"/example_test.go", examples)
 	putFile(t, dir+"/node_test.go", nodetest.ReadFile(t, "testdata/releases/node_test.go"))
 	t.Log(outputIn(t, v.dir, "go", "test", "-vet=off", "-trimpath", "-v", "-run", "^Example",

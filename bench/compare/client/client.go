@@ -12,17 +12,11 @@ import (
 	weir "weir/clients/go"
 )
 
-// Routes whose requests have an organisation. Those of all others have a guild.
-const (
-	Search = "GET /orgs/:org/search"   // of examples/limits.yaml
-	Team   = "GET /orgs/:org/projects" // of team.yaml; each account has its own address
-)
+// Search is a route of examples/limits.yaml. Its requests have an organisation, and those of all other routes have a guild.
+const Search = "GET /orgs/:org/search"
 
 // Chat is the chat route. Both of its buckets belong to the caller.
 const Chat = "GET /guilds/:guild_id/emojis"
-
-// Refunded is a route of kinds.yaml. The client refunds each of its requests, as the middleware does after a listed status.
-const Refunded = "GET /guilds/:guild_id/bans"
 
 // Ask requests a decision about an account.
 type Ask func(ctx context.Context, run *Run, account uint64) (allowed bool, err error)
@@ -68,24 +62,7 @@ func newWeir(address string, access credentials.Set) (Ask, error) {
 		return nil, err
 	}
 	return func(ctx context.Context, run *Run, account uint64) (bool, error) {
-		request := run.request(account)
-		d, err := client.Decide(ctx, request)
-		if d.Hold != "" && !d.Degraded {
-			request.Action, request.Hold = weir.Release, d.Hold
-			d, err = client.Decide(ctx, request)
-		}
-		if run.Route == Refunded && d.Allowed && !d.Degraded {
-			if len(d.Refundable) != 1 {
-				return false, errors.New("the take is not refundable")
-			}
-			request.Action = weir.Refund
-			request.Undo = []string{d.Refundable[0].Bucket}
-			if receipt := d.Refundable[0].Receipt; receipt != "" {
-				request.Receipts = []string{receipt}
-			}
-			request.ReservedAt = d.ReservedAt
-			d, err = client.Decide(ctx, request)
-		}
+		d, err := client.Decide(ctx, run.request(account))
 		switch {
 		case err != nil:
 			return false, err
@@ -115,13 +92,9 @@ func PeekChat(account uint64) weir.Request {
 func (r *Run) request(account uint64) weir.Request {
 	name := NameOf(account)
 	request := weir.Request{Route: r.Route, Caller: weir.Caller{Account: name, IP: "203.0.113.7"}}
-	switch r.Route {
-	case Search:
+	if r.Route == Search {
 		request.Params, request.CanWait = map[string]string{"org": r.OrgOf(account)}, true
-	case Team:
-		request.Params, request.Caller.Credential = map[string]string{"org": r.OrgOf(account)}, weir.Session
-		request.Caller.IP = "2001:" + name[:4] + ":" + name[4:8] + ":" + name[8:12] + "::1"
-	default:
+	} else {
 		request.Params, request.Caller.Credential = guild, weir.Session
 	}
 	return request

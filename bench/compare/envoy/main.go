@@ -13,6 +13,8 @@ import (
 
 	"github.com/alecthomas/kong"
 	"github.com/valyala/fasthttp"
+
+	"weir/bench/internal/report"
 )
 
 // options are the flags.
@@ -41,6 +43,8 @@ func main() {
 		cli.FatalIfErrorf(err)
 		go fasthttp.Serve(api, func(*fasthttp.RequestCtx) {}) // the API behind Envoy
 	}
+	run := report.Report{Command: "bench/envoy/run", Date: time.Now(), Machine: report.Machine()}
+	fmt.Print(run.Origin(), "\n\n")
 	if o.Only != "failures" {
 		cli.FatalIfErrorf(o.compareSpeed(ctx))
 		fmt.Println()

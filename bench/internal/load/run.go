@@ -281,8 +281,7 @@ func (w *worker) call(sent time.Duration) (answered time.Duration, ok bool) {
 
 // describe removes addresses from an error, so that the same error counts as one.
 func describe(err error) string {
-	var op *net.OpError
-	if errors.As(err, &op) {
+	if op, ok := errors.AsType[*net.OpError](err); ok {
 		return op.Op + ": " + op.Err.Error()
 	}
 	return err.Error()

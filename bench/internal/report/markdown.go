@@ -113,7 +113,7 @@ func (r *Report) Update(page string) string {
 		}
 		text := r.table(part, "") + r.Noise[part].label(part)
 		if stamps < 0 {
-			text = r.table(part, r.origin()+"\n\n") + r.noise(part)
+			text = r.table(part, r.Origin()+"\n\n") + r.noise(part)
 		}
 		page = replaceBlock(page, block, text)
 		updated = append(updated, part)

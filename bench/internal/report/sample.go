@@ -19,6 +19,11 @@ type Sample struct {
 // Value returns the figure of all rounds together.
 func (s Sample) Value() float64 { return s.figure(slices.Repeat([]int{1}, s.rounds)) }
 
+// Scaled returns a sample whose figure is that of s times a factor.
+func (s Sample) Scaled(factor float64) Sample {
+	return Sample{s.rounds, func(times []int) float64 { return factor * s.figure(times) }}
+}
+
 // Mean returns a sample with one value for each round.
 func Mean(values ...float64) Sample {
 	return WeightedMean(values, slices.Repeat([]float64{1}, len(values)))

@@ -2,6 +2,8 @@ package report
 
 import (
 	"fmt"
+	"os"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -32,7 +34,22 @@ func (r *Report) restamp(earlier string, parts []string) string {
 	return strings.Join(append(stamps, stamp(parts, r.summary(parts))), "\n")
 }
 
-func (r *Report) origin() string {
+// Machine describes this machine, and names the version of Go.
+func Machine() string {
+	model := runtime.GOARCH
+	if text, err := os.ReadFile("/proc/cpuinfo"); err == nil {
+		for l := range strings.Lines(string(text)) {
+			if name, value, found := strings.Cut(l, ":"); found && strings.TrimSpace(name) == "model name" {
+				model = strings.TrimSpace(value)
+				break
+			}
+		}
+	}
+	return fmt.Sprintf("%d cores of %s, %s, %s", runtime.NumCPU(), model, runtime.GOOS, runtime.Version())
+}
+
+// Origin returns a sentence with the command, the date and the machine.
+func (r *Report) Origin() string {
 	return fmt.Sprintf("`%s`, %s, %s.", r.Command, r.Date.Format(time.DateOnly), r.Machine)
 }
 
@@ -42,7 +59,7 @@ func (r *Report) summary(parts []string) string {
 	for _, part := range parts {
 		steal = max(steal, r.Noise[part].Steal)
 	}
-	text := fmt.Sprintf("%s It took %s.\nSteal time was at most %.1f %% in each part.\n", r.origin(), r.Took, 100*steal)
+	text := fmt.Sprintf("%s It took %s.\nSteal time was at most %.1f %% in each part.\n", r.Origin(), r.Took, 100*steal)
 	if wrong := r.Unverified(); len(wrong) > 0 {
 		return text + "\nNot verified:\n\n- " + strings.Join(wrong, "\n- ") + "\n"
 	}

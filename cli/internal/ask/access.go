@@ -204,8 +204,7 @@ func (a *Access) explain(err error, node *url.URL) error {
 	case errors.As(err, &untrusted):
 		return fmt.Errorf("%w; name the authority that signed it: --ca FILE", untrusted)
 	}
-	var request *url.Error // repeats the URL
-	if errors.As(err, &request) {
+	if request, ok := errors.AsType[*url.Error](err); ok {
 		return request.Err
 	}
 	return err

@@ -43,7 +43,7 @@ Notes:
 
 Blocking an account covers all its credentials and applications, unless you name one. Blocking an address or a network covers requests without an account. Blocking a param bans its value in every bucket whose key has it.
 
-Accounts with the policy's bypass_flag pass any block. No block covers limits inside handlers, so let the requests of those handlers count in a route, too.`
+Accounts with the policy's bypass_flag pass any block. A block of an address or a network also covers limits inside handlers, if their subject has that ip and no account. Other blocks do not, so let the requests of those handlers count in a route, too.`
 }
 
 // Run blocks the caller and prints until when.

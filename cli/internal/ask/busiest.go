@@ -26,10 +26,15 @@ func (t *top) describeBusiest() string {
 	busiest := t.Busiest
 	fmt.Fprintf(&b, "Most requests %s, on all nodes, estimated from a sample of 1 in %d\n", t.span(), busiest.Sample)
 	b.WriteString(describeSilent(busiest.Missing))
+	count := func(n uint64) string { return english.Number(int64(n)) }
+	mostAreChecks := busiest.Unexamined > busiest.Requests
+	if mostAreChecks {
+		fmt.Fprintf(&b, "Most calls are checks or the like, which this list does not examine: about %s of %s. "+
+			"weir top --help says what it leaves out\n", count(busiest.Unexamined), count(busiest.Unexamined+busiest.Requests))
+	}
 	if busiest.Requests == 0 {
 		return b.String() + "The sample is empty. It lacks the last 5 seconds, checks, operations and Envoy's descriptors\n"
 	}
-	count := func(n uint64) string { return english.Number(int64(n)) }
 	share := func(n uint64) string { return fmt.Sprintf("%.1f%%", 100*float64(n)/float64(busiest.Requests)) }
 	networks := &table{numbers: []bool{false, true, true, true}}
 	networks.add("NETWORK", "REQUESTS", "SHARE", "WITHOUT ACCOUNT")
@@ -40,6 +45,9 @@ func (t *top) describeBusiest() string {
 		b.WriteString("\n")
 		networks.write(&b)
 		b.WriteString("\nTo refuse those without an account: weir block --ip NETWORK --for 1h\n")
+	}
+	if len(busiest.Callers) == 0 && mostAreChecks {
+		return b.String() + "\nNo caller stands out among the other calls\n"
 	}
 	if len(busiest.Callers) == 0 {
 		return b.String() + "\nNo caller stands out\n"

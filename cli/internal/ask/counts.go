@@ -71,7 +71,7 @@ type Dismiss struct {
 
 // Help implements kong.HelpProvider.
 func (*Dismiss) Help() string {
-	return `Without this command, weir status reports lost counts, and members that have not returned since the cluster stopped, until those nodes return or the periods end. The same holds for customers and counts that weir usage lacks, until the next periods end. It changes no count.
+	return `Without this command, weir status reports lost counts, and members that have not returned since the cluster stopped, until those nodes return or the periods end. The same holds for customers and counts that weir usage lacks, until the next periods end; for a quota that an edit has replaced, until its old counts end; and for lost records, without an end. It changes no count.
 
 Example:
 
@@ -93,7 +93,8 @@ func (d *Dismiss) Run(stdout io.Writer) error {
 type dismissed struct{ adminapi.Dismissed }
 
 func (d *dismissed) describe() string {
-	return fmt.Sprintf("Partitions whose loss is dismissed: %d\n", *d.Partitions) + lineIfAny("Incomplete lists of usage dismissed", d.Gaps) + repeatFor(d.Unreached)
+	return fmt.Sprintf("Partitions whose loss is dismissed: %d\n", *d.Partitions) +
+		lineIfAny("Incomplete lists of usage dismissed", d.Gaps) + lineIfAny("Replaced quotas dismissed", d.ReplacedQuotas) + repeatFor(d.Unreached)
 }
 
 func lineIfAny(label string, n int) string {

@@ -101,7 +101,9 @@ func describeChanges(changes []preview.Change, given map[string]string) string {
 		} else if c.Used != nil {
 			used = english.Number(*c.Used)
 		}
-		if c.Assumed {
+		if c.Plan != "" {
+			outcome += ", if your API sends the plan " + printable(c.Plan)
+		} else if c.Assumed {
 			outcome += " (assumed)"
 			isAssumed = true
 		}
@@ -186,6 +188,7 @@ func describeCustomerEffect(e *preview.Effect, s override.Subject, overrides []o
 	customer, given := printable(s.String()), map[string]string{policy.PartOf(s.Param): s.Value}
 	b.WriteString("\n")
 	changed := slices.DeleteFunc(slices.Clone(e.Changes), func(c preview.Change) bool { return c.Before == c.After })
+	changed = append(changed, e.ByPlan...)
 	if len(changed) > 0 {
 		b.WriteString(describeChanges(changed, given))
 	} else {
@@ -289,7 +292,7 @@ func describeRefusals(r *overview.Refusals) string {
 	case e == nil:
 		return text + "\n"
 	case !e.Complete:
-		return fmt.Sprintf("%s\nKeys with an exhausted quota: %s of the %s that could be read in time; weir usage --above 100%% lists all\n", text, number(e.Customers), number(e.Of))
+		return fmt.Sprintf("%s\nKeys with an exhausted quota: %s of the %s that could be read; weir usage --above 100%% lists all\n", text, number(e.Customers), number(e.Of))
 	case e.Customers > 0:
 		return fmt.Sprintf("%s\nKeys with an exhausted quota: %s of %s; weir usage --above 100%% lists them\n", text, number(e.Customers), number(e.Of))
 	default:

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"net/url"
 	"strconv"
 	"strings"
 	"time"
@@ -27,6 +29,9 @@ type Override struct {
 
 const overridesPath = "/v1/overrides"
 
+// never is the value of --until for an override without an end.
+const never = "never"
+
 // askOverrides is like ask, and also accepts a token with the role overrides.
 func (p *AdminPort) askOverrides(target string, request any, found answer) (line string, err error) {
 	return p.Access.ask(listener{p.Admin, "admin", []string{"overrides", "admin"}}, target, request, found)
@@ -43,7 +48,7 @@ type OverrideSet struct {
 	BillingDay *int64   `help:"Day on which the customer's months start." env:"-" placeholder:"DAY" group:"Override:"`
 	Zone       string   `help:"Time zone of the customer's periods, such as Europe/Berlin." env:"-" placeholder:"ZONE" group:"Override:"`
 	For        string   `help:"How long it applies, such as 3d." env:"-" placeholder:"DURATION" group:"Override:"`
-	Until      string   `help:"When it ends, such as 2027-01-04, '2027-01-04 09:00', monday or period-end; in UTC, or in --zone." env:"-" placeholder:"TIME" group:"Override:"`
+	Until      string   `help:"When it ends, such as 2027-01-04, '2027-01-04 09:00', monday, period-end or never; in UTC, or in --zone." env:"-" placeholder:"TIME" group:"Override:"`
 	Reason     string   `help:"Reason, such as a ticket; the list and the log show it." env:"-" placeholder:"TEXT" group:"Override:"`
 	Author
 	AdminPort
@@ -51,7 +56,7 @@ type OverrideSet struct {
 
 // Help implements kong.HelpProvider.
 func (*OverrideSet) Help() string {
-	return `The override applies on all nodes, in the buckets whose key contains the account or the param. It replaces the customer's override with the same name, so give an addition a name of its own. Without --for or --until it never ends.
+	return `The override applies on all nodes, in the buckets whose key contains the account or the param. It replaces the customer's override with the same name, so give an addition a name of its own. Without --for or --until it never ends, but an extra in a period needs one of them.
 
 Examples:
 
@@ -64,7 +69,7 @@ Examples:
 
 Notes:
 
-An extra is granted in each period until the override ends, so give a top-up --until period-end.
+An extra is granted in each period until the override ends, so give a top-up --until period-end, and a lasting one --until never.
 
 The command prints the limits before and after, and whether the customer is refused now.
 
@@ -87,6 +92,9 @@ func (o *OverrideSet) Run(stdout io.Writer) error {
 	if _, err := o.askOverrides(overridesPath+"?"+queryOf(subject).Encode(), nil, &before); err != nil {
 		return err
 	}
+	if err := o.checkEndOfExtras(request, before.Overrides); err != nil {
+		return err
+	}
 	var found adminapi.OverridesSet
 	line, err := o.changeOverrides(o.sign(overridesPath, nil), request, &found)
 	if err != nil {
@@ -107,6 +115,34 @@ func (o *OverrideSet) Run(stdout io.Writer) error {
 	text := fmt.Sprintf("The %s %s\n%s%s\n%s", describeOverride(subject, o.Name), outcome, warningsOf(found.Written),
 		effect, describeOverrides(found.Overrides))
 	return o.print(stdout, text, line)
+}
+
+// checkEndOfExtras refuses an extra in a period unless the operator has said when it ends, because it returns in each period.
+// A dry run tells which buckets have periods, since the role overrides may not read the policy.
+func (o *OverrideSet) checkEndOfExtras(request *override.JSON, stored []override.JSON) error {
+	if len(request.Extra) == 0 || o.For != "" || o.Until != "" {
+		return nil
+	}
+	trial := *request
+	trial.Extra = maps.Clone(request.Extra)
+	for _, j := range stored {
+		for bucket, amount := range request.Extra {
+			if j.Name == o.Name && j.Extra[bucket] == amount {
+				trial.Extra[bucket]++ // a dry run names only the buckets whose limit changes
+			}
+		}
+	}
+	var found adminapi.OverridesSet
+	if _, err := o.changeOverrides(o.sign(overridesPath, url.Values{"dry_run": {"true"}}), &trial, &found); err != nil {
+		return err
+	}
+	for _, c := range found.Effect.Changes {
+		if _, hasExtra := request.Extra[c.Bucket]; hasExtra && !c.Ends.IsZero() {
+			return fmt.Errorf("--extra: %s would get the extra again in each period; "+
+				"add --until period-end for a single top-up, or --for, or --until with a time or never", printable(c.Bucket))
+		}
+	}
+	return nil
 }
 
 // warnOfUnseenEnds returns a line for each bucket in which period-end is a guess, because its counts are unknown.
@@ -147,9 +183,12 @@ func (o *OverrideSet) request(subject override.Subject, now time.Time) (j *overr
 	if j.Extra, err = parseAmounts(o.Extra); err != nil {
 		return nil, fmt.Errorf("--extra: %w", err)
 	}
-	if strings.EqualFold(o.Until, override.PeriodEnd) {
+	switch {
+	case o.For != "" && strings.EqualFold(o.Until, never):
+		return nil, errors.New("--until never contradicts --for; give only one of them")
+	case strings.EqualFold(o.Until, override.PeriodEnd):
 		j.UntilPeriodEnd = true
-	} else if o.Until != "" {
+	case o.Until != "" && !strings.EqualFold(o.Until, never):
 		zone := zoneOf(o.Zone)
 		until, ok := nextDay(o.Until, now.In(zone))
 		if !ok {

@@ -11,8 +11,8 @@ import (
 )
 
 // ReadOverrides reads a CSV file as an import does, but without a node. An end in the past is valid, and a part that the
-// policy cannot apply causes a warning.
-func ReadOverrides(path string, p *policy.Policy) (_ *override.Index, warnings []string, _ error) {
+// policy cannot apply causes a warning. narrow may change each override, and reports whether it concerns the policy.
+func ReadOverrides(path string, p *policy.Policy, narrow func(*override.Override) bool) (_ *override.Index, warnings []string, _ error) {
 	const mostWarnings = 5
 	file, err := readOverrideFile(path, new(columnNames))
 	if err != nil {
@@ -27,6 +27,9 @@ func ReadOverrides(path string, p *policy.Policy) (_ *override.Index, warnings [
 	index, check, inertParts := new(override.Index), customers.OverrideChecker(p), 0
 	for _, row := range file.rows {
 		o, err := row.override()
+		if err == nil && !narrow(&o) {
+			continue
+		}
 		var inert []*policy.FieldError
 		if err == nil {
 			inert, err = check(&o)

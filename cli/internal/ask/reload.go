@@ -16,7 +16,7 @@ type Reload struct {
 
 // Help implements kong.HelpProvider.
 func (*Reload) Help() string {
-	return `Loads the policy file of the node at once, and prints its errors. Every node also reads its own files by itself, within two seconds after a change. So this command shows whether the new file is good; weir status shows whether all nodes use it.
+	return `Loads the policy file of the node at once, and prints its errors. Every node also reads its own files by itself, within three seconds after a change. So this command shows whether the new file is good; weir status shows whether all nodes use it.
 
 Example:
 

@@ -3,7 +3,10 @@ package ask
 import (
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
+
+	"weir/policy"
 )
 
 const defaultAPI = "127.0.0.1:8080"
@@ -22,11 +25,17 @@ func (d *Decide) suggestFlag(err error) error {
 	if !ok {
 		return err
 	}
+	if remedy := d.suggestNamespace(p); remedy != "" {
+		return fmt.Errorf("%w%s", err, remedy)
+	}
 	if p.Field == "route" && d.Route == "" && d.Path == "" && len(d.Bucket) == 0 {
 		return fmt.Errorf("%w; add --route, --path or --bucket", err)
 	}
 	if p.Field == "buckets" && len(d.Bucket) == 0 {
 		return fmt.Errorf("%w, as in --bucket NAME", err)
+	}
+	if p.Field == "caller.flags" && strings.HasSuffix(p.Detail, "that its requests bring") {
+		return fmt.Errorf("%w, with --flag, --no-flags or --limit", err)
 	}
 	if !strings.HasSuffix(p.Detail, " needs "+p.Field) {
 		return err
@@ -39,6 +48,26 @@ func (d *Decide) suggestFlag(err error) error {
 		return fmt.Errorf("%w; add --%s", err, strings.TrimPrefix(p.Field, "caller."))
 	}
 	return err
+}
+
+// suggestNamespace returns the end of a message if a problem may come from a missing or a needless namespace.
+func (d *Decide) suggestNamespace(p *problem) string {
+	name, isUnknown := unknownBucket(p)
+	local, isQualified := strings.CutPrefix(name, policy.Qualify(d.Namespace, ""))
+	switch {
+	case p.Field == "namespace" && p.Detail == policy.ErrNoNamespace.Detail:
+		return ", or add --namespace NAME"
+	case isUnknown && isQualified && d.Namespace != "":
+		return fmt.Sprintf("; with --namespace, write %q", local)
+	}
+	return ""
+}
+
+// unknownBucket returns the name in a problem that is about an unknown bucket.
+func unknownBucket(p *problem) (name string, isUnknown bool) {
+	quoted, isUnknown := strings.CutPrefix(p.Detail, "unknown bucket ")
+	name, err := strconv.Unquote(quoted)
+	return name, isUnknown && err == nil
 }
 
 // suggestName adds the flag and the command for an override that needs a name.

@@ -1,6 +1,7 @@
 package ask
 
 import (
+	"errors"
 	"maps"
 	"net/url"
 	"slices"
@@ -13,6 +14,7 @@ type search struct {
 	KeyStdin   bool              `help:"Read an API key of weir proxy from standard input, as --param key=ITS_HASH." env:"-" group:"Instead of a caller:"`
 	Descriptor map[string]string `help:"Entry of an Envoy descriptor; repeatable." env:"-" mapsep:"none" placeholder:"KEY=VALUE" group:"Instead of a caller:"`
 	Key        string            `help:"Key of /v1/check." env:"-" placeholder:"KEY" group:"Instead of a caller:"`
+	Namespace  string            `help:"With --key: only the checks of this namespace; those of all if not given." env:"-" placeholder:"NAME" group:"Instead of a caller:"`
 	Bucket     string            `help:"Bucket, as weir top names it." env:"-" placeholder:"NAME" group:"Instead of a caller:"`
 }
 
@@ -22,6 +24,14 @@ func (s *search) params() map[string]string {
 	maps.Copy(all, s.Param)
 	maps.Copy(all, s.Descriptor)
 	return all
+}
+
+// checkNamespace returns an error if --namespace is malformed, or has no key to narrow.
+func (s *search) checkNamespace() error {
+	if s.Namespace != "" && s.Key == "" {
+		return errors.New("--namespace is only for --key; callers belong to all namespaces, and a bucket is named as in --bucket shop/user")
+	}
+	return checkNamespace(s.Namespace)
 }
 
 // name returns the subject of a sentence, or "" if no flag is given.
@@ -35,6 +45,9 @@ func (s *search) name() string {
 	}
 	if params := describeParams(s.params()); params != "" {
 		words = append(words, params)
+	}
+	if s.Namespace != "" {
+		return strings.Join(words, " for ") + " in " + s.Namespace
 	}
 	return strings.Join(words, " for ")
 }

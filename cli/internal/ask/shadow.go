@@ -29,7 +29,8 @@ func describeShadows(refusals []customers.Refusal) string {
 	t := &table{numbers: []bool{false, true, false, false, false, false}}
 	t.add("LAST", "WOULD REFUSE", "CALLER", "ADDRESS", "IN SHADOW MODE", "ROUTE")
 	for _, r := range refusals {
-		t.add(r.Last.Local().Format(time.TimeOnly), strconv.FormatUint(r.Count, 10), orDash(r.CallerHash), orDash(r.IP), orDash(bucketOf(&r)), orDash(r.Route))
+		t.add(r.Last.Local().Format(time.TimeOnly), strconv.FormatUint(r.Count, 10), orDash(r.CallerHash), orDash(r.IP),
+			orDash(bucketOf(&r)), routeIn(r.Namespace, r.Route))
 	}
 	t.addAccounts(refusals)
 	var b strings.Builder

@@ -67,7 +67,8 @@ func (s *standing) needs() string { return "needs " + printable(strings.Join(s.N
 
 // left compares what is left with the cost of a route.
 func (s *standing) left() string {
-	return fmt.Sprintf("%s left; %s costs %s", english.Number(s.Remaining), printable(s.TooCostly.Route), english.Number(s.TooCostly.Cost))
+	route := routeIn(s.TooCostly.Namespace, s.TooCostly.Route)
+	return fmt.Sprintf("%s left; %s costs %s", english.Number(s.Remaining), route, english.Number(s.TooCostly.Cost))
 }
 
 func (s *standing) describeCause(by string) string {
@@ -82,6 +83,8 @@ func (s *standing) describeCause(by string) string {
 		return by + ", whose limit is 0"
 	case !s.BlockedUntil.IsZero():
 		return by + describePenalty + ", free again in " + wait(s.RetryAfter)
+	case s.Wait > 0:
+		return by + ", unless a slot is free within " + wait(s.Wait)
 	case leaky.KindLabelled(s.Kind).Tickets:
 		return by + ", with too many requests in progress"
 	case leaky.KindLabelled(s.Kind).Calendar:
@@ -217,7 +220,7 @@ func (r *reasons) describeLimits() string {
 		b.WriteString("?: the node with this count did not answer, or is full; see weir status\n")
 	}
 	if slices.ContainsFunc(limits, func(s limiter.Standing) bool { return s.Estimated }) {
-		b.WriteString("~: the estimate of a full node, which may be too high, and which no reset lowers; see weir status\n")
+		b.WriteString("~: the estimate of a full node, which may be too high; see weir status\n")
 	}
 	if slices.ContainsFunc(limits, keepsShare) {
 		b.WriteString("%: a window keeps its used share when its limit changes, so further units come at the new pace, not at once\n")

@@ -29,7 +29,7 @@ Examples:
 
 Notes:
 
---busiest leaves out whoever was sampled only once or twice, routes without buckets, accounts with the bypass_flag, /v1/check, allowances and Envoy's descriptors.`
+--busiest leaves out whoever does not stand out from the sample's noise. It does not examine routes without buckets, accounts with the bypass_flag, /v1/check, allowances or Envoy's descriptors.`
 }
 
 // Run prints the callers and buckets in tables.

@@ -26,6 +26,10 @@ func (r *reasons) describeVerdict(caller string) string {
 		return describeBlocks(caller, r.Blocks, r.Credentials)
 	case v.State == customers.Blocked:
 		return describeParamBlocks(r.Overrides)
+	case v.State == customers.Limited && r.onlyWaits():
+		return caller + " is limited now: its requests " + r.describeWaits() + "\n"
+	case r.onlyWaits() && slices.ContainsFunc(v.Limits, isAssumed):
+		return caller + " may be limited now: unless its requests bring a higher limit, they " + r.describeWaits() + "\n"
 	case v.State == customers.Limited:
 		return caller + " is limited now: refused " + joinCauses(append(r.causesInLimits(), causesIn(v.Refusals)...)) + "\n"
 	case len(v.Limits) > 0 && !slices.ContainsFunc(v.Limits, isAssumed):
@@ -36,6 +40,22 @@ func (r *reasons) describeVerdict(caller string) string {
 		return caller + " may be limited now: one unit passes, but requests like its last are refused " + joinCauses(causesIn(v.Refusals)) + "\n"
 	}
 	return caller + " may be limited now: a count could not be read\n"
+}
+
+// onlyWaits reports whether each cause in the verdict is a bucket in which requests wait for a slot.
+func (r *reasons) onlyWaits() bool {
+	v := &r.Verdict
+	refuses := func(s limiter.Standing) bool { return s.Wait == 0 }
+	return len(v.Limits) > 0 && len(v.Refusals) == 0 && !slices.ContainsFunc(v.Limits, refuses)
+}
+
+// describeWaits returns the end of a sentence whose subject is the caller's requests.
+func (r *reasons) describeWaits() string {
+	var waits []string
+	for _, s := range r.Verdict.Limits {
+		waits = append(waits, "up to "+wait(s.Wait)+" for a slot of bucket "+(*standing)(&s).name(r.given))
+	}
+	return "wait " + joinCauses(waits)
 }
 
 func (r *reasons) describeFree(caller string) string {
@@ -153,7 +173,11 @@ func (r *reasons) describePenalties() string {
 		switch {
 		case f.BlockedUntil.IsZero():
 		case f.Bucket == "":
-			add("The limit in the request", f.BlockedUntil, false, ", send its check with the action reset")
+			remedy := ", send its check with the action reset"
+			if f.Namespace != "" {
+				remedy += " to /ns/" + f.Namespace
+			}
+			add("The limit in the request", f.BlockedUntil, false, remedy)
 		default: // a refusal does not say what its key has
 			remedy := ", add what its key lacks to: " + string(r.port.withFlags(r.resetOf(&f)))
 			add(f.Bucket, f.BlockedUntil, f.OfCustomer, remedy)

@@ -61,6 +61,9 @@ func (w *Why) Run(stdout io.Writer) (free bool, err error) {
 	if err := search.takeKey(); err != nil {
 		return false, err
 	}
+	if err := search.checkNamespace(); err != nil {
+		return false, err
+	}
 	if !w.accepts(search) {
 		return false, errors.New("name the caller with one of --account ID, --ip ADDRESS and --caller HASH, or else give --descriptor, --key or --bucket; --param also works with a caller, or alone")
 	}
@@ -93,7 +96,7 @@ func (p *AdminPort) why(c *Caller, s *search) (found *reasons, line string, err 
 	wantsLimits := c.Account != "" || c.IP != "" || len(s.Param) > 0
 	request := adminapi.WhyRequest{
 		Person:   adminapi.Person{Account: c.Account, IP: c.IP, Hash: c.Hash},
-		Selector: adminapi.Selector{Bucket: s.Bucket, Key: s.Key, Params: s.params(), Limits: wantsLimits},
+		Selector: adminapi.Selector{Bucket: s.Bucket, Key: s.Key, Namespace: s.Namespace, Params: s.params(), Limits: wantsLimits},
 	}
 	found = &reasons{given: make(map[string]string), ip: c.IP, isSearch: s.name() != "", port: p}
 	found.hasOnlyParams = *c == Caller{} && len(s.Param) > 0
@@ -135,6 +138,8 @@ func (r *reasons) hasBlock() bool {
 	return len(r.Blocks) > 0 || slices.ContainsFunc(r.Overrides, customers.BlocksParam)
 }
 
+func (r *reasons) hasBlockOfAddress() bool { return r.ip != "" && len(r.Blocks) > 0 }
+
 // bucketOf returns the bucket of a refusal, with the params that select it.
 func bucketOf(r *customers.Refusal) string {
 	if r.Params == "" {
@@ -147,8 +152,8 @@ func bucketOf(r *customers.Refusal) string {
 func (r *reasons) describe(caller string) string {
 	var b strings.Builder
 	b.WriteString(r.describeVerdict(caller))
-	if r.hasBlock() {
-		b.WriteString("A block does not cover limits inside handlers\n")
+	if r.hasBlock() && !r.hasBlockOfAddress() {
+		b.WriteString("Only a block of an address covers limits inside handlers\n")
 	}
 	b.WriteString(r.describePenalties())
 	b.WriteString(r.describeOutOfReach())
@@ -249,6 +254,9 @@ func cause(reason limiter.Reason, bucket string) string {
 	case "concurrency":
 		return by + ", with too many requests in progress"
 	case "global":
+		if namespace, _, isQualified := strings.Cut(bucket, "/"); isQualified {
+			return "by the global limit of " + printable(namespace)
+		}
 		return "by the global limit"
 	case "blocked":
 		return "by the block of an operator"
@@ -282,7 +290,7 @@ func tableOfRefusals(refusals []customers.Refusal) *table {
 			bucket = "(" + string(r.Reason) + ")" // not exhausted, whichever bucket it was
 		}
 		t.add(r.Last.Local().Format(time.TimeOnly), strconv.FormatUint(r.Count, 10), describeCredential(r.Credential, r.Application), orDash(r.IP),
-			orDash(bucket), orDash(r.Route))
+			orDash(bucket), routeIn(r.Namespace, r.Route))
 	}
 	t.addAccounts(refusals)
 	return t

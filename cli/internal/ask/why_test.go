@@ -59,7 +59,7 @@ LAST      TIMES  CREDENTIAL  ADDRESS    BUCKET         ROUTE
 19:58:44    312  bot         10.0.3.17  messages:send  POST /messages
 `},
 		{"blocked", adminapi.Explanation{Blocks: []adminapi.CallerBlock{ticket}, Refusals: []customers.Refusal{send}}, `Account 1001 (bot) is blocked by anna until 21:00:00 ` + zone + `, reason "ticket 4711"
-A block does not cover limits inside handlers
+Only a block of an address covers limits inside handlers
 
 BLOCKED  UNTIL         BY    REASON
 bot      21:00:00 ` + zone + `  anna  ticket 4711
@@ -68,7 +68,7 @@ LAST      TIMES  CREDENTIAL  ADDRESS    BUCKET         ROUTE
 19:58:44    312  bot         10.0.3.17  messages:send  POST /messages
 `},
 		{"blocked without a reason", adminapi.Explanation{Blocks: []adminapi.CallerBlock{anonymous}}, `Account 1001 is blocked until 21:00:00 ` + zone + `
-A block does not cover limits inside handlers
+Only a block of an address covers limits inside handlers
 
 BLOCKED  UNTIL         BY  REASON
 -        21:00:00 ` + zone + `  -   -

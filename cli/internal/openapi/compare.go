@@ -21,8 +21,10 @@ func (d *Document) Compare(p *policy.Policy, options Options) *Report {
 	c := newComparison(d, p, options.BasePaths)
 	r := &Report{operations: len(d.operations), hasFallback: p.Fallback != nil, gaps: slices.Compact(slices.Clone(d.gaps))}
 	r.neglected = c.neglectedServers()
-	if d.relative != "" && !c.knowsBase {
-		r.gaps = append(r.gaps, "the server "+d.relative+", whose prefix depends on the document's URL (--base-path)")
+	if !c.knowsBase {
+		for _, url := range d.relative {
+			r.gaps = append(r.gaps, "the server "+url+", whose prefix depends on the document's URL (--base-path)")
+		}
 	}
 	if d.unresolved != "" {
 		r.gaps = append(r.gaps, fmt.Sprintf("whether parameters span segments, behind references such as %.200s", d.unresolved))

@@ -44,7 +44,7 @@ type Document struct {
 	operations []operation
 	unread     []operation // paths whose methods are unknown
 	gaps       []string    // what was not examined, and why
-	relative   string      // the first server whose URL continues that of the document
+	relative   []string    // the first servers whose URLs continue that of the document
 	unresolved string      // the first reference that may hide the pattern of a parameter
 }
 

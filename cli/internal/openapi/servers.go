@@ -1,7 +1,6 @@
 package openapi
 
 import (
-	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -26,8 +25,8 @@ func (d *Document) basesOf(owner object, inherited []string) (bases []string) {
 		}
 	}
 	for _, url := range urls {
-		if isRelative(url) {
-			d.relative = cmp.Or(d.relative, url)
+		if isRelative(url) && len(d.relative) < maxServers && !slices.Contains(d.relative, url) {
+			d.relative = append(d.relative, url)
 		}
 		if base := pathOf(url); !slices.Contains(bases, base) {
 			bases = append(bases, base)
@@ -83,10 +82,22 @@ func rebase(operations []operation, paths []string) []operation {
 
 func clip(text string) string { return text[:min(len(text), maxPath)] }
 
-// isRelative reports whether a URL continues that of the document, as v2 and ./v2 do.
+// isRelative reports whether a URL continues that of the document, as v1.0 and ./v2 do. So does example.org/v2, although its
+// author has probably left out the scheme.
 func isRelative(url string) bool {
 	first, _, _ := strings.Cut(url, "/")
-	return first != "" && (strings.Trim(first, ".") == "" || !strings.ContainsAny(first, ".:{"))
+	return first != "" && !strings.ContainsAny(first, ":{") && !ipv4.MatchString(first)
+}
+
+var (
+	ipv4   = regexp.MustCompile(`^\d+(\.\d+){3}$`)
+	domain = regexp.MustCompile(`\.([A-Za-z]{2,}|xn--[\w-]+)\.?$`) // a version such as v1.0 ends otherwise
+)
+
+// beginsPath reports whether the first segment of a URL without slashes before it belongs to the path, unlike a host or dots.
+func beginsPath(first string) bool {
+	isHost := strings.Contains(first, ":") || ipv4.MatchString(first) || domain.MatchString(first)
+	return !isHost && strings.Trim(first, ".") != ""
 }
 
 // pathOf returns the path of a URL, without a final slash. The URL may be relative, or lack its scheme.
@@ -94,7 +105,7 @@ func pathOf(url string) string {
 	url = clip(url)
 	if _, rest, hasHost := strings.Cut(url, "//"); hasHost {
 		_, url, _ = strings.Cut(rest, "/")
-	} else if first, rest, _ := strings.Cut(url, "/"); strings.ContainsAny(first, ".:") {
+	} else if first, rest, _ := strings.Cut(url, "/"); !beginsPath(first) {
 		url = rest
 	}
 	return strings.TrimSuffix("/"+strings.Trim(url, "/"), "/")

@@ -46,6 +46,12 @@ func TestCompareNamesEachServerWithoutALimit(t *testing.T) {
 			shop + "  with the prefix /b: POST /b/login\n",
 		},
 		{"{url: /}, {url: ./shop}", "POST /login", shop + "Not examined:\n  the server ./shop" + unknown},
+		{
+			"{url: /}, {url: v1.0}", "POST /login",
+			heading + "  with the prefix /v1.0: POST /v1.0/login\nNot examined:\n  the server v1.0" + unknown,
+		},
+		{"{url: .}, {url: example.org}", "POST /login", "Not examined:\n  the server ." + unknown + "  the server example.org" + unknown},
+		{"{url: 192.0.2.1/}, {url: 'example.org:80'}, {url: //example.org}", "POST /login", ""},
 		{"{url: .}", "POST /login", "Not examined:\n  the server ." + unknown},
 		{"{url: 'https://example.com/api/v2'}, {url: 'localhost:8080'}, {url: '/{version}'}", "POST /login", ""},
 		{"{url: /}, {url: /shop}", "ANY /*", ""},

@@ -60,8 +60,9 @@ func (b *bodyParts) Decode(ctx *kong.DecodeContext) error {
 
 // Help implements kong.HelpProvider.
 func (*Command) Help() string {
-	return `It repeats one request until that is refused, and then sends it in disguises: with forged headers, other spellings of the path, and
-other methods. The requests are real: they spend the limit, and can start a block. So use staging and a test account.
+	return `It repeats one request until that is refused, and then sends it in disguises: with forged headers, other spellings of
+the host and path, and other methods. The requests are real: they spend the limit, and can start a block. So use staging and a test
+account.
 
 Examples:
 
@@ -78,7 +79,7 @@ Exit status: 0 if the limit held, 1 for a fault, 2 if it could not tell.
 
 The probe needs no node, token or policy. It calls only the URL's host, and follows no redirect.
 
-It forges forwarding headers, X-Weir-*, User-Agent, Authorization and X-API-Key. Forged addresses are of 198.18.0.0/15 and 192.88.99.0/24, which no visitor has; X-Forwarded-For and Forwarded get from one to eight entries. It varies slashes, letter case and escapes, appends ;x, .json or a query, and /x after a script such as login.php, and tries HEAD for GET and method overrides. A finding with an innocent explanation, such as an answer from another handler, is a note, not a fault. With --other, it notes whether a second user shares the count.
+It forges forwarding headers, X-Weir-*, User-Agent, Authorization and X-API-Key. Forged addresses are of 198.18.0.0/15 and 192.88.99.0/24, which no visitor has; X-Forwarded-For and Forwarded get from one to eight entries. It varies slashes, letter case and escapes, appends ;x, .json or a query, and /x after a script such as login.php, and tries HEAD for GET and method overrides. In the header Host, it varies the port, letter case and final dot. A finding with an innocent explanation, such as an answer from another handler, is a note, not a fault. With --other, it notes whether a second user shares the count.
 
 Give --served 403 only if the application answers a wrong password with 403. That status can also mean a missing CSRF token, and such a request may be rejected before it is counted.
 

@@ -33,7 +33,10 @@ type family struct {
 
 func familiesOf(r request) []family {
 	agents := family{disguises: forge(r, forgedName, "User-Agent"), remedy: "Leave that header out of the key"}
-	return []family{addresses(r), identities(r), agents, credentials(r), forwardedPaths(r), queries(r), spellings(r), head(r), overrides(r)}
+	return []family{
+		addresses(r), identities(r), agents, credentials(r), forwardedHosts(r), hosts(r),
+		forwardedPaths(r), queries(r), spellings(r), head(r), overrides(r),
+	}
 }
 
 func fixed(name string, r request) disguise {
@@ -109,11 +112,7 @@ func spellings(r request) family {
 		add("a double slash inside the path", parent+"/"+last+slash)
 		add("an escaped slash", strings.TrimSuffix(parent, "/")+"%2F"+last+slash)
 	}
-	otherCase := strings.ToUpper(last)
-	if otherCase == last {
-		otherCase = strings.ToLower(last)
-	}
-	add("another letter case", parent+otherCase+slash)
+	add("another letter case", parent+otherCase(last)+slash)
 	if last[0] != '%' {
 		add("an escaped character", fmt.Sprintf("%s%%%02X%s%s", parent, last[0], last[1:], slash))
 	}
@@ -122,6 +121,13 @@ func spellings(r request) family {
 		add("/x after the script", trimmed+"/x")
 	}
 	return f
+}
+
+func otherCase(text string) string {
+	if upper := strings.ToUpper(text); upper != text {
+		return upper
+	}
+	return strings.ToLower(text)
 }
 
 func head(r request) family {

@@ -26,9 +26,13 @@ func readCombined(p *parser, r *record, line string) error {
 	r.setRequest(request)
 	r.setStatus(rest)
 	if client == "" || startsWithTimestamp(r.stamp) && !strings.Contains(client, " - ") && envoyStatus.MatchString(rest) {
-		return readEnvoy(r, rest)
+		return readEnvoy(p, r, rest)
 	}
-	r.setClient(client)
+	if p.HeaderPosition != "" {
+		r.setPeerAndHeader(client, p.HeaderPosition)
+	} else {
+		r.setClient(client, p.ForwardedFor)
+	}
 	r.target, r.mayBeEnd = unescape(r.target), true
 	if quotes := strings.Count(rest, `"`); quotes > 4 || quotes == 4 && rest[len(rest)-1] != '"' {
 		_, tail := quotedField(rest, 1)
@@ -57,8 +61,38 @@ func cutRequest(text string) (request, rest string, ok bool) {
 	}
 }
 
+// setPeerAndHeader reads "header peer ident user" if the position is first, and otherwise "peer header ident user".
+// The header may have any text, so the ident is the last dash. Some formats leave it out.
+func (r *record) setPeerAndHeader(text, position string) {
+	addresses, user, ok := strings.CutLast(text, " - ")
+	if !ok {
+		addresses, user = cutLastWord(text)
+	}
+	if host, rest, ok := strings.Cut(addresses, " "); ok && isVirtualHost(host) {
+		r.host = host
+		addresses = rest
+	}
+	peer, header, _ := strings.Cut(addresses, " ")
+	if position == "first" {
+		header, peer = cutLastWord(addresses)
+	}
+	r.address = present(strings.Trim(peer, `"`))
+	r.forwarded = present(strings.Trim(header, `" `))
+	r.account = unescape(present(r.cutHost(user)))
+}
+
+// isVirtualHost reports whether a word names the server, as Apache's %v:%p does. Without a ServerName, that can be a short name
+// or an address. No client connects from the port 80 or 443.
+func isVirtualHost(word string) bool {
+	name, port, _ := strings.Cut(word, ":")
+	if _, err := strconv.ParseUint(port, 10, 16); err != nil {
+		return isHost(word)
+	}
+	return port == "80" || port == "443" || !isAddressList(name)
+}
+
 // setClient reads "address ident user".
-func (r *record) setClient(text string) {
+func (r *record) setClient(text string, trustsHeader bool) {
 	address, user, ok := strings.Cut(text, " - ")
 	if !ok {
 		address, user, _ = strings.Cut(text, " ")
@@ -66,9 +100,10 @@ func (r *record) setClient(text string) {
 		if user = name; isHost(ident) {
 			r.host = ident
 		}
+		r.hasTwoAddresses = isAddressList(strings.TrimSuffix(ident, ",")) && ident != address
 	}
 	if !isDotted(address) && strings.ContainsAny(address, ` "(`) {
-		address = r.pickAddress(address)
+		address = r.pickAddress(address, trustsHeader)
 	}
 	if strings.HasPrefix(user, "[") { // ingress-nginx before 0.26: peer - [client] - user
 		if client, name, ok := strings.Cut(user[1:], "] - "); ok {
@@ -95,9 +130,11 @@ func (r *record) cutHost(user string) string {
 }
 
 // pickAddress finds the client among several words, and notes a virtual host. A list or a quoted address is
-// X-Forwarded-For, and wins over the peer. A marked one waits for --forwarded-for.
-func (r *record) pickAddress(text string) string {
+// X-Forwarded-For, and wins over the peer. A marked one waits for --forwarded-for. Apache's plain header looks like
+// the peer unless a visitor makes it a list, so such lines are in doubt.
+func (r *record) pickAddress(text string, trustsHeader bool) string {
 	var list, peer, last string
+	isPlainList := false
 	for word := range strings.FieldsSeq(strings.ReplaceAll(text, ", ", ",")) {
 		if header, ok := markedHeader(cutName(word)); ok {
 			r.forwarded = header
@@ -106,13 +143,20 @@ func (r *record) pickAddress(text string) string {
 		switch last = strings.Trim(word, `"`); {
 		case isHost(last):
 			r.host = last
-		case !isAddressList(last):
+		case isVirtualHost(word), !isAddressList(last):
 		case last != word || strings.Contains(last, ","):
 			list = strings.ReplaceAll(last, ",", ", ")
 			r.hasHeader = true
+			isPlainList = last == word
 		default:
+			if peer != "" && peer != last {
+				r.hasTwoAddresses = true
+			}
 			peer = last
 		}
+	}
+	if isPlainList && !trustsHeader && peer != "" && peer != lastOf(list) {
+		r.hasTwoAddresses = true
 	}
 	return cmp.Or(list, peer, last)
 }

@@ -16,7 +16,6 @@ import (
 	"weir/cli/internal/ask"
 	"weir/cli/internal/console"
 	"weir/policy"
-	"weir/policy/file"
 )
 
 // Command is weir replay.
@@ -31,7 +30,9 @@ type Command struct {
 	Reorder        time.Duration `help:"How far lines may be out of order." default:"1m" env:"-"`
 	MaxKeys        int           `help:"Stop at more keys in all buckets together. Each takes about 100 bytes." default:"10000000" placeholder:"N" env:"-"`
 	DurationUnit   string        `help:"Unit of logged durations that name none: s, ms, us or ns." placeholder:"UNIT" env:"-"`
+	LoggedTime     string        `help:"What the time of a line is, if the format leaves that open: arrival or end." placeholder:"WHAT" env:"-"`
 	ForwardedFor   bool          `help:"Take the client from the logged X-Forwarded-For, not from the peer's address." env:"-"`
+	HeaderPosition string        `help:"Which of two addresses at the start of a line is X-Forwarded-For: first or last." placeholder:"WHICH" env:"-"`
 	MissingHops    *int          `help:"Entries that proxies append to the logged X-Forwarded-For before a node gets it: 0 in an application's log, 1 in that of the last proxy." placeholder:"N" env:"-"`
 	IgnoreAccounts bool          `help:"Know callers only by address, even if the log names a user." env:"-"`
 	RefusedNames   string        `help:"What counts for a user whom the server has never let in: account or address." placeholder:"WHAT" env:"-"`
@@ -74,7 +75,7 @@ Examples:
 
 Notes:
 
-Exit status: 0, or 1 above --max-refused, or 2 after an error. With --max-refused it is also 2 if no bucket counted a unit, if most lines could not be decided, if the unit of durations is in doubt, or if requests whose address or account is in doubt could change the verdict. Buckets that were not examined do not change it.
+Exit status: 0, or 1 above --max-refused, or 2 after an error. With --max-refused it is also 2 if no bucket counted a unit, if most lines could not be decided, if the unit of durations or the meaning of times is in doubt, or if requests whose address or account is in doubt could change the verdict. Buckets that were not examined do not change it.
 
 These fields give the address and the account:
 
@@ -99,6 +100,8 @@ nginx, Caddy and CloudFront log the end of a request, so weir subtracts its dura
 
 Times are RFC 3339, common log format, or Unix seconds to nanoseconds. Without an offset, as in HAProxy's log, they count as UTC. Up to 64 MiB of lines may be out of order; lines that come too late for their place are left out and counted. So sort a larger log that has the newest line first, as with gcloud logging read --order=asc.
 
+For the file of a namespace, such as shop.yaml, shared buckets and ipv6_prefix come from the default.yaml beside it. An override of shop/user applies to its bucket user, and plans and limits of other files are left out. The latest of the other plans applies to all buckets, although a cluster can keep one for the shared buckets and another for the rest.
+
 An override applies from the start of the log to its end, also with the policy of --compare. --overrides reads its file as an import does, except that an end may be in the past, and the column for is refused. A part that does not fit the policy causes a warning. With plans, each key takes twice the memory. Suggested limits ignore the other fields of overrides.`
 }
 
@@ -118,7 +121,7 @@ func (c *Command) Execute(stdout, stderr io.Writer) (status int, err error) {
 	} else {
 		_, err = fmt.Fprint(stdout, report)
 	}
-	if err = cmp.Or(err, report.headerDoubt()); err != nil {
+	if err = cmp.Or(err, report.headerDoubt(), report.timeDoubt()); err != nil {
 		return console.ExitUsage, err
 	}
 	if tolerated == nil {
@@ -141,6 +144,8 @@ func (c *Command) verdict(r *Report, tolerated *big.Rat) (status int, err error)
 	case exceeds(r.Refused-d.names, r.Decided()):
 		return console.ExitFailed, fmt.Errorf("%d of %d requests are refused, more than --max-refused %s",
 			r.Refused, r.Decided(), *c.MaxRefused)
+	case d.timeIsOpen:
+		return unsure("%v", errTimeDoubt)
 	case d.fewHops > 0 && exceeds(r.Refused+d.fewHops, r.Decided()+d.fewHops):
 		return unsure("%d of %d requests have too few addresses for client_ip.trusted_hops, so a node would reject them; %s",
 			d.fewHops, r.Requests, hopsRemedy)
@@ -208,7 +213,7 @@ func (c *Command) replay(stderr io.Writer) (*Report, error) {
 		defer fmt.Fprintf(stderr, "\r%60s\r", "")
 	}
 	report, err := Run(logs, opts)
-	if err == nil && c.ForwardedFor && report.doubts.withHeader == 0 {
+	if err == nil && c.ForwardedFor && report.doubts.withHeader == 0 && !report.doubts.twoAddresses {
 		return nil, errors.New("--forwarded-for: no line has X-Forwarded-For where weir looks for it; " +
 			"log it in quotes after the user agent, or leave out the flag, and name the header's field with --address-field")
 	}
@@ -221,7 +226,7 @@ func (c *Command) options(stderr io.Writer) (Options, error) {
 		if path == "" {
 			return nil
 		}
-		p, warnings, err := file.Load(path)
+		p, warnings, err := loadPolicy(path)
 		if err != nil {
 			errs = append(errs, fmt.Errorf("%s: %w", flag, err))
 		}
@@ -245,6 +250,12 @@ func (c *Command) options(stderr io.Writer) (Options, error) {
 	if !slices.Contains([]string{"", "account", "address"}, c.RefusedNames) {
 		errs = append(errs, fmt.Errorf("--refused-names %q: write account or address", c.RefusedNames))
 	}
+	if !slices.Contains([]string{"", "arrival", "end"}, c.LoggedTime) {
+		errs = append(errs, fmt.Errorf("--logged-time %q: write arrival or end", c.LoggedTime))
+	}
+	if !slices.Contains([]string{"", "first", "last"}, c.HeaderPosition) {
+		errs = append(errs, fmt.Errorf("--header-position %q: write first or last", c.HeaderPosition))
+	}
 	params, paramsErr := fieldsByName("param", c.ParamField)
 	costs, costsErr := fieldsByName("cost", c.CostField)
 	duration, unit, durationErr := durationField(c.DurationField)
@@ -256,16 +267,17 @@ func (c *Command) options(stderr io.Writer) (Options, error) {
 		Format: Format{
 			Time: c.TimeField, Method: c.MethodField, Path: c.PathField, Address: c.AddressField, Account: c.AccountField,
 			Host: c.HostField, Status: c.StatusField, Duration: duration, DurationUnit: cmp.Or(unit, units[c.DurationUnit]),
-			Params: params, Costs: costs, ForwardedFor: c.ForwardedFor, MissingHops: c.MissingHops,
-			IgnoreAccounts: c.IgnoreAccounts, RefusedNames: c.RefusedNames,
+			Params: params, Costs: costs, ForwardedFor: c.ForwardedFor, MissingHops: c.MissingHops, HeaderPosition: c.HeaderPosition,
+			IgnoreAccounts: c.IgnoreAccounts, RefusedNames: c.RefusedNames, LoggedTime: c.LoggedTime,
 		},
 		Filter: Filter{Paths: c.Path, ExcludePaths: c.ExcludePath, Hosts: c.Host, ExcludeHosts: c.ExcludeHost},
 	}
 	errs = append(errs, c.checkMissingHops(opts.Policy), c.checkMissingHops(opts.Compare))
+	opts.PolicyPath, opts.ComparePath = c.Policy, c.Compare
 	if c.Overrides == "-" && (len(c.Log) == 0 || slices.Contains(c.Log, "-")) {
 		errs = append(errs, errors.New("--overrides and the log cannot both be standard input"))
 	} else if c.Overrides != "" && opts.Policy != nil {
-		overrides, warnings, err := ask.ReadOverrides(c.Overrides, opts.Policy)
+		overrides, warnings, err := ask.ReadOverrides(c.Overrides, opts.Policy, narrower(c.Policy, opts.Policy))
 		if opts.Overrides = overrides; err != nil {
 			errs = append(errs, fmt.Errorf("--overrides: %w", err))
 		}

@@ -53,11 +53,12 @@ type planned struct {
 
 // newDecider works on a copy of the policy in which all keys are optional. So a value that the log lacks
 // takes a request out of one bucket, not out of all.
-func newDecider(p *policy.Policy, overrides *override.Index) (*decider, error) {
-	p, _, err := file.Parse("policy", p.Source())
+func newDecider(original *policy.Policy, path string, overrides *override.Index) (*decider, error) {
+	p, _, err := file.ParseAlone(path, original.Source())
 	if err != nil {
 		return nil, err
 	}
+	p.ClientIP.IPv6Prefix = original.ClientIP.IPv6Prefix // it may come from another file
 	d := &decider{overrides: overrides, store: txn.TableStore{Table: shard.NewTable(shard.NewRoom(0))}}
 	d.executor, d.txns[0] = txn.NewExecutor(&d.store), new(txn.Txn)
 	d.now = func() time.Time { return time.Unix(0, d.at) }
@@ -120,6 +121,7 @@ func (d *decider) decide(p *planned) (refused bool) {
 	d.refundUntil(p.at)
 	t := d.txns[0]
 	t.Checks, t.Action, d.store.Now = p.plan.Checks, p.plan.Action, p.at
+	t.Leading = p.plan.Leading
 	d.executor.Run(context.Background(), d.txns[:], txn.Options{})
 	if t.Refused() {
 		return true

@@ -2,6 +2,7 @@ package replay
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"time"
 
@@ -33,7 +34,13 @@ type doubts struct {
 	withHeader  int64 // requests whose client is from X-Forwarded-For
 	names       int64 // requests that count for their address, although their name may be an account
 
+	twoAddresses bool // a line begins with two, and does not show which of them is the client
+
 	assumed, slow, quick int64 // lines whose duration has an assumed unit
+
+	order        lineOrder // of the lines whose time is assumed to be the arrival
+	timeIsOpen   bool      // in some log, that order does not confirm the assumption; set by include
+	suggestsEnds bool      // in some log, it speaks against the assumption; set by include
 
 	// These depend on the policy, so only the doubts of a report have them.
 	fewHops     int64  // requests for which a bucket lacks the client; see planned.fewHops
@@ -44,11 +51,15 @@ type doubts struct {
 func (d *doubts) add(r *record) {
 	d.noUnit = d.noUnit || r.unitUnknown
 	d.subrequests = d.subrequests || r.mayBeSubrequest
+	d.twoAddresses = d.twoAddresses || r.hasTwoAddresses
 	if r.hasHeader {
 		d.withHeader += r.copies
 	}
 	if r.nameInDoubt {
 		d.names += r.copies
+	}
+	if r.mayBeArrival {
+		d.order.add(r)
 	}
 	if !r.unitAssumed {
 		return
@@ -72,16 +83,26 @@ func (d *doubts) include(log *doubts) {
 	if log.slow >= minSlow && log.quick*quickOneOut < log.assumed {
 		d.unit = true
 	}
+	d.timeIsOpen = d.timeIsOpen || log.order.isOpen()
+	d.suggestsEnds = d.suggestsEnds || log.order.suggestsEnds()
 	d.noUnit = d.noUnit || log.noUnit
 	d.subrequests = d.subrequests || log.subrequests
+	d.twoAddresses = d.twoAddresses || log.twoAddresses
 	d.withHeader += log.withHeader
 	d.names += log.names
 }
 
-// headerDoubt returns an error if the log may have X-Forwarded-For as a node gets it. In a proxy's log, only the few visitors who
-// send the header themselves have so many entries.
+var errTwoAddresses = errors.New("the visitor is in doubt, because lines begin with two addresses; " +
+	"pass --header-position first if X-Forwarded-For stands before the peer's address, or --header-position last if it follows, " +
+	"and --forwarded-for if a proxy of yours sets that header")
+
+// headerDoubt returns an error if X-Forwarded-For cannot be told from the peer, or if the log may have it as a node gets it.
+// In a proxy's log, only the few visitors who send the header themselves have so many entries.
 func (r *Report) headerDoubt() error {
 	d := &r.doubts
+	if d.twoAddresses {
+		return errTwoAddresses
+	}
 	compared := min(cmp.Or(d.withHeader, r.Requests), r.Counted) // requests without a limit must not dilute the others
 	if d.twoReadings*20 < max(compared, 1) {
 		return nil
@@ -91,11 +112,23 @@ func (r *Report) headerDoubt() error {
 		"or --missing-hops 1 if your last proxy logs it as it arrives ($http_x_forwarded_for)", d.example)
 }
 
+var errTimeDoubt = errors.New("the log does not show that its times are those of the arrivals, as weir has assumed; " + timeRemedy)
+
+// timeDoubt returns an error if the log's times are probably no arrivals, or if "0 refused" would rest on that assumption.
+func (r *Report) timeDoubt() error {
+	unconfirmedPass := r.doubts.timeIsOpen && r.Refused == 0
+	if r.doubts.suggestsEnds || unconfirmedPass {
+		return errTimeDoubt
+	}
+	return nil
+}
+
 func (r *run) warnOfDoubts() {
 	d, all := &r.report.doubts, r.report.Requests+r.report.Late
 	if err := r.report.headerDoubt(); err != nil {
 		r.warn("%v", err)
 	}
+	r.warnIf(d.timeIsOpen, "%v", errTimeDoubt)
 	r.warnIf(d.unit, "%s", unitDoubt)
 	r.warnIf(d.unit && r.report.Late > 0, "left out %s too far out of order", english.Plural(r.report.Late, "line"))
 	r.warnIf(d.noUnit, "durations are whole numbers, so their unit is in doubt, and requests count when they end; "+

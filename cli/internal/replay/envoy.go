@@ -1,6 +1,7 @@
 package replay
 
 import (
+	"cmp"
 	"regexp"
 	"strings"
 	"time"
@@ -15,7 +16,7 @@ var envoyStatus = regexp.MustCompile(`^\d+ [-A-Z,]+ [^"]`)
 //
 // Istio adds a lone quoted field before the addresses, and at the end: cluster local local peer ….
 // Envoy escapes nothing, so the fields after the agent are counted from the end.
-func readEnvoy(r *record, text string) error {
+func readEnvoy(p *parser, r *record, text string) error {
 	before, after, ok := strings.Cut(text, `" "`)
 	if !ok {
 		return errCut
@@ -32,11 +33,14 @@ func readEnvoy(r *record, text string) error {
 	if i := strings.LastIndex(after, `" "`); i >= 0 {
 		r.host = present(after[strings.LastIndexByte(after[:i], '"')+1 : i])
 	}
-	if r.address == "" {
-		if words := strings.Fields(after[end+1:]); len(words) > 3 {
-			r.address = present(words[3])
-		}
+	words := strings.Fields(after[end+1:])
+	if len(words) < 4 {
+		return nil
 	}
+	if p.isOutgoing(istioCall{words[0], words[1], words[2], words[3]}) {
+		return errOutgoing
+	}
+	r.address = cmp.Or(r.address, present(words[3]))
 	return nil
 }
 

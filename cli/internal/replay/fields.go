@@ -20,9 +20,14 @@ type Format struct {
 
 	Duration     string        // field with the time from the arrival to Time
 	DurationUnit time.Duration // of durations that name none; 0 for that of the format, or seconds
+	LoggedTime   string        // what the time of a line is: arrival, end, or "" for that of the format
 
 	ForwardedFor bool // X-Forwarded-For replaces the peer's address
 	MissingHops  *int // entries that the logged header lacks; nil for those of the format
+
+	// HeaderPosition says whether X-Forwarded-For is the first or the last of the addresses that begin a line of the combined
+	// format. It is "" if nobody knows.
+	HeaderPosition string
 
 	IgnoreAccounts bool
 	RefusedNames   string // what counts for a name that the server has not let in: account, address, or "" if nobody knows
@@ -75,6 +80,9 @@ func (p *parser) bindSchemas() {
 		})
 	}
 	p.json.field("logger")
+	for _, name := range istioFields {
+		p.json.field(name)
+	}
 	p.bindEnvelopes()
 }
 
@@ -115,6 +123,9 @@ func (p *parser) readFields(r *record) error {
 	}
 	if slices.ContainsFunc(s.sender, marksSubrequest) {
 		return errRepeated
+	}
+	if p.isOutgoing(p.istioCallInJSON()) {
+		return errOutgoing
 	}
 	r.mayBeSubrequest = len(s.sender) > 0 && first(s.sender) == ""
 	r.peer, r.form, r.hasHeader = first(s.peer), s.form, first(s.header) != ""
@@ -160,6 +171,7 @@ func (p *parser) readDuration(r *record, s *schema[[]*field]) error {
 		r.unitUnknown = true
 	case r.setDuration(text, unit):
 		r.unitAssumed = p.Duration != "" && p.DurationUnit == 0 && !hasUnit(text) // a detected format has its unit
+		r.mayBeArrival = hasBrackets(r.stamp) && !strings.Contains(text, ".")
 	case p.Duration != "":
 		return fmt.Errorf("the duration %.40q in the field %q is not between 0 and 30 days; check the unit in --duration-field",
 			text, p.Duration)

@@ -47,7 +47,9 @@ type record struct {
 	verified  bool   // the format has an account only after a right password
 	copies    int64  // requests that the line stands for
 
+	hasTwoAddresses bool // the line begins with two, and does not show which of them is the client
 	nameInDoubt     bool // the line has a name that may be an account, but does not count as one
+	mayBeArrival    bool // the line looks like Apache's, whose time is the arrival; --logged-time settles that
 	unitAssumed     bool // neither the line nor the user has given the unit of took
 	unitUnknown     bool // the line has a duration that nobody can subtract
 	mayBeSubrequest bool // the line is from Cloudflare, and does not say who has sent the request
@@ -64,6 +66,7 @@ var (
 var (
 	errNoRequest = errors.New("a header, or a part of a line")
 	errRepeated  = errors.New("an error message, a subrequest or a call to weir, not a client's request")
+	errOutgoing  = errors.New("a call that the application beside a sidecar has sent")
 	errFiltered  = errors.New("left out by a filter")
 )
 
@@ -83,6 +86,8 @@ type parser struct {
 	columns    []string // from #Fields
 
 	admitted map[string]bool // see believesAccount
+
+	isSidecar bool // a line has shown that the log is that of an Istio sidecar
 }
 
 func newParser(f Format) *parser {
@@ -135,7 +140,7 @@ func (p *parser) read(r *record, line []byte, wrappers int) error {
 	case wrappers < 0:
 		return errFormat
 	case trimmed[0] == '{':
-		return p.readJSON(r, trimmed, wrappers)
+		return p.readJSON(r, withoutHexEscapes(trimmed), wrappers)
 	}
 	if isRepetition(trimmed) {
 		return p.readRepetition(r, trimmed, wrappers-1)

@@ -17,12 +17,9 @@ type planReport struct {
 	Suggested suggestion `json:"suggested"`
 }
 
-// flagsOf returns the flags that any bucket of a policy has, in order.
-func flagsOf(p *policy.Policy) (flags []string) {
-	for _, b := range append(slices.Clip(p.Buckets), p.Global) {
-		if b == nil {
-			continue
-		}
+// flagsOf returns the flags that any of the buckets has, in order.
+func flagsOf(buckets []*policy.Bucket) (flags []string) {
+	for _, b := range buckets {
 		for _, f := range b.Flags {
 			flags = append(flags, f.Flag)
 		}

@@ -28,6 +28,9 @@ type Options struct {
 	Reorder   time.Duration                      // how far lines may be out of order
 	MaxKeys   int                                // of all buckets together, and of callers; 0 for no bound
 	Progress  func(requests int64, at time.Time) // called now and then; may be nil
+
+	// PolicyPath and ComparePath are the files of the policies. Only a policy with shared buckets needs its path.
+	PolicyPath, ComparePath string
 }
 
 const progressEvery = 250_000 // requests
@@ -106,7 +109,7 @@ func (c *bucketCounts) isExamined() bool {
 
 func newRun(opts Options) (r *run, err error) {
 	r = &run{
-		flags:   flagsOf(opts.Policy),
+		flags:   flagsOf(opts.Policy.UsableBuckets()),
 		matched: make(map[string]bool),
 		Options: opts, parser: newParser(opts.Format),
 		buckets:  make([]*bucketCounts, len(opts.Policy.Buckets)+1),
@@ -115,8 +118,8 @@ func newRun(opts Options) (r *run, err error) {
 	if r.parser.filter, err = opts.Filter.compile(); err != nil {
 		return nil, err
 	}
-	if r.current, err = newDecider(opts.Policy, opts.Overrides); err == nil && opts.Compare != nil {
-		r.old, err = newDecider(opts.Compare, opts.Overrides)
+	if r.current, err = newDecider(opts.Policy, opts.PolicyPath, opts.Overrides); err == nil && opts.Compare != nil {
+		r.old, err = newDecider(opts.Compare, opts.ComparePath, opts.Overrides)
 	}
 	return r, err
 }

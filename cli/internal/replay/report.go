@@ -20,6 +20,7 @@ type Report struct {
 	Callers   int64 `json:"callers"`
 	Filtered  int64 `json:"filtered"` // requests that [Options].Filter leaves out; not among Requests
 	Repeated  int64 `json:"repeated"` // further lines about a request, such as Caddy's errors; not among Requests
+	Outgoing  int64 `json:"outgoing"` // calls that the application beside a sidecar has sent; not among Requests
 
 	From time.Time `json:"from"`
 	To   time.Time `json:"to"`
@@ -93,6 +94,7 @@ func (r *run) finish() *Report {
 		report.Skipped += s.skipped
 		report.Filtered += s.filtered
 		report.Repeated += s.repeated
+		report.Outgoing += s.outgoing
 		report.Problems = append(report.Problems, s.problems[:min(len(s.problems), maxProblems-len(report.Problems))]...)
 	}
 	report.NotExamined = r.notExamined()

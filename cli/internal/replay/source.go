@@ -47,6 +47,7 @@ type source struct {
 
 	line                                 int64
 	entries, skipped, repeated, filtered int64
+	outgoing                             int64
 	problems                             []problem
 	advice                               advice        // for a log without a readable line
 	resolution                           time.Duration // divides all timestamps so far
@@ -146,6 +147,8 @@ func (s *source) parse(line []byte) *entry {
 	case err == errNoRequest:
 	case err == errRepeated:
 		s.repeated += r.copies
+	case err == errOutgoing:
+		s.outgoing += r.copies
 	case err == errFiltered:
 		s.filtered += r.copies
 	case bytes.IndexByte(line, 0) >= 0:
@@ -211,6 +214,9 @@ func (s *source) end() error {
 	switch {
 	case s.hasRequests():
 		return io.EOF
+	case s.outgoing > 0:
+		return fmt.Errorf("%s has no requests of clients, only outgoing calls of a sidecar; "+
+			"replay the log of the service that they reach", s.name)
 	case s.repeated > 0:
 		return fmt.Errorf("%s has no requests of clients, only error messages, subrequests or calls to weir; turn on the access log", s.name)
 	case s.skipped == 0:

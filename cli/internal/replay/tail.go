@@ -56,10 +56,10 @@ func (r *record) setTailDuration(word, rest string, unit time.Duration) {
 	next = strings.TrimSuffix(next, `"`)
 	dot := strings.IndexByte(word, '.')
 	switch {
-	case hasUnit(word):
-		r.setDuration(word, 0)
+	case hasUnit(word): // Apache writes only whole numbers, and morgan has decimals
+		r.mayBeArrival = r.setDuration(word, 0) && dot < 0
 	case hasUnit(next) && units[next] != 0:
-		r.setDuration(word, units[next])
+		r.mayBeArrival = r.setDuration(word, units[next]) && dot < 0
 	case dot > 0 && dot == len(word)-4: // nginx writes seconds with three decimals
 		r.unitAssumed = r.setDuration(word, cmp.Or(unit, time.Second)) && unit == 0
 	}

@@ -22,6 +22,9 @@ func (r *Report) String() string {
 	if r.Repeated > 0 {
 		fmt.Fprintf(w, "Left out as error messages, subrequests or calls to weir: %s\n", english.Plural(r.Repeated, "line"))
 	}
+	if r.Outgoing > 0 {
+		fmt.Fprintf(w, "Left out as outgoing calls of a sidecar: %s\n", english.Plural(r.Outgoing, "request"))
+	}
 	r.writeImpact(w, "Refused", &r.Refusals)
 	if r.NewlyRefused != nil {
 		r.writeImpact(w, "Newly refused", r.NewlyRefused)

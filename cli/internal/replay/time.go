@@ -12,6 +12,7 @@ const maxDuration = 30 * 24 * time.Hour
 
 // arrival returns the Unix nanoseconds at which a request arrived, as far as its line tells.
 func (p *parser) arrival(r *record) (int64, error) {
+	r.applyLoggedTime(p.LoggedTime)
 	at, err := p.instant(r.stamp)
 	if err != nil || r.took == 0 {
 		return at, err
@@ -24,6 +25,17 @@ func (p *parser) arrival(r *record) (int64, error) {
 		return at, nil
 	}
 	return max(at-int64(r.duration), 0), nil
+}
+
+// applyLoggedTime decides whether the time of a line is the arrival. given is the value of --logged-time.
+func (r *record) applyLoggedTime(given string) {
+	if given != "" {
+		r.mayBeArrival = false
+	}
+	if given == "arrival" || r.mayBeArrival {
+		r.isArrival = true
+		r.mayBeEnd = false
+	}
 }
 
 func inWholeSeconds(stamp string) bool {
@@ -82,7 +94,15 @@ var layouts = []string{
 	"2006-01-02 15:04:05Z07:00", "2006-01-02 15:04:05 Z0700", time.DateTime, "2006/01/02 15:04:05",
 }
 
+// hasBrackets reports whether a timestamp is as Apache's %t writes it, also into JSON.
+func hasBrackets(stamp string) bool {
+	return strings.HasPrefix(stamp, "[") && strings.HasSuffix(stamp, "]")
+}
+
 func parseTime(stamp string) (time.Time, bool) {
+	if hasBrackets(stamp) {
+		stamp = stamp[1 : len(stamp)-1]
+	}
 	if !strings.Contains(stamp, ":") {
 		return parseUnix(stamp)
 	}

@@ -157,7 +157,7 @@ var anyMethod = regexp.MustCompile(`\b` + methods + `\b`)
 // An unreadable one must have an HTTP method.
 func belongsToLog(text []byte, err error) bool {
 	switch err {
-	case nil, errNoRequest, errRepeated:
+	case nil, errNoRequest, errRepeated, errOutgoing:
 		return true
 	case errFormat:
 		return false

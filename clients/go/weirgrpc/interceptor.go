@@ -131,7 +131,9 @@ func (o *Options) request(ctx context.Context, method string, message any) *weir
 	if !o.Prepare(ctx, message, request) {
 		return nil
 	}
-	if request.Route != "" || request.Buckets != nil { // Prepare has chosen
+	hasOtherTarget := request.Route != "" || request.Buckets != nil
+	keepsOwnTarget := request.Method == http.MethodPost && request.Path == method
+	if hasOtherTarget && keepsOwnTarget { // if Prepare has changed both, weir rejects the request
 		request.Method = ""
 		request.Path = ""
 	}

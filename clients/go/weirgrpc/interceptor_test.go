@@ -250,3 +250,14 @@ func TestEarlyHeaderOfAStreamShowsAStrangerNothing(t *testing.T) {
 		same(t, c.listed, fmt.Sprint(sent.header.Get("x-left"), sent.Get("x-left")), c.want)
 	}
 }
+
+// The node then rejects the request, because it has two targets.
+func TestPathThatPrepareSetsIsSentBesideItsRoute(t *testing.T) {
+	n := &node{answer: `{"allowed":false,"status":429,"buckets":[]}`}
+	n.call(t.Context(), Options{Prepare: func(_ context.Context, _ any, request *weir.Request) bool {
+		request.Route = "POST /b"
+		request.Path = "/c"
+		return true
+	}}, "/a.B/C", nil)
+	same(t, "requests", fmt.Sprint(n.requests), `[{"route":"POST /b","method":"POST","path":"/c","caller":{},"can_wait":true}]`)
+}

@@ -8,6 +8,7 @@
 package weirtest
 
 import (
+	"errors"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -89,6 +90,7 @@ type front struct{ *httpfront.Front }
 
 func (f front) Serve(l node.Listeners)         { f.Front.Serve(l.HTTP, l.Admin) }
 func (front) CheckPolicy(*policy.Policy) error { return nil }
+func (front) SetTokens([]byte) error           { return errors.ErrUnsupported } // the node has no tokens file
 func (front) Overloaded(time.Duration) bool    { return false }
 
 func (n *Node) newFront(of *node.Node) node.Front {

@@ -6,6 +6,7 @@ import { onDisconnect } from "./middleware/disconnect.js";
 import { hasSocketHandler, isWebSocket, statusOfSocket, withoutSuffix } from "./middleware/express-ws.js";
 import { type AnyId, badPath, checkOptions, decide, excuses, type LimitOptions, isLimitHeader, refusalBody, refusalHeaders, type Target } from "./middleware/limit.js";
 import { arrivalOf, numberLimit } from "./middleware/node-arrival.js";
+import { watchDeparture } from "./middleware/node-departure.js";
 import { methodWatcher } from "./middleware/node-method.js";
 import { hasDisconnected, hasLostBody, hideHeadersFromStrangers, refundByHandshake, refundByResponse, refusedResponses } from "./middleware/node-refund.js";
 import { holdUntilEnd } from "./middleware/node-slots.js";
@@ -144,15 +145,20 @@ export function limiter<Request extends NodeRequest = ExpressRequest>(client: Cl
     const acceptLanguage = req.headers["accept-language"];
     const header = (name: string) => Reflect.get(req.headers, name);
     const hasLeft = () => hasDisconnected(req as NodeRequest as IncomingMessage);
-    const { optional, preflight } = excuses(req.method ?? "GET", header);
+    const isAnswered = () => isResponse(req, res) && Boolean((res as ServerResponse).writableEnded);
+    const watch = (wake: () => void) =>
+      watchDeparture(req as NodeRequest as IncomingMessage, isResponse(req, res) ? (res as ServerResponse) : undefined, wake);
+    const { method = "GET" } = req;
+    const { optional, preflight } = excuses(method, header);
     const proxyRemedy = () => (isExpress(req) ? remedyInExpress : remedyInNode);
-    const info = { target: match, ip: () => address(req), proxyRemedy, acceptLanguage, header, hasLeft, optional, preflight, arrival, permits };
-    const permit = await decide(client, options, req, info);
+    const ip = () => address(req);
+    const info = { target: match, method, ip, proxyRemedy, acceptLanguage, header, optional, preflight, arrival, permits };
+    const permit = await decide(client, options, req, Object.assign(info, { hasLeft, isAnswered, watch }));
     if (!permit) return true;
     permits.push(permit);
     const { decision } = permit;
     if (!decision.allowed) {
-      refuseAny(req, res, decision);
+      if (!isAnswered()) refuseAny(req, res, decision);
       return false;
     }
     const goesAhead = admit(req, res, decision, permit.slots);

@@ -3,7 +3,7 @@ import type { Candidate } from "./middleware/choice.js";
 import type { HonoContext } from "./middleware/hono-context.js";
 import { hasHungUp, serveWithRefund } from "./middleware/hono-refund.js";
 import { covers, type HonoRoute, isHandler, isRouted, isWildcard, plainPath, possibleHandlers, takesNext, unwrap } from "./middleware/hono-routes.js";
-import { serveWithSlots } from "./middleware/hono-slots.js";
+import { serveWithSlots, watchVisitor } from "./middleware/hono-slots.js";
 import { type AnyId, checkOptions, decide, excuses, type LimitOptions, isLimitHeader, refusalBody, refusalHeaders, type Target } from "./middleware/limit.js";
 import { trackPermits } from "./middleware/permit-of.js";
 import { named } from "./middleware/routes.js";
@@ -67,12 +67,16 @@ export function limiter<Context extends HonoContext = HonoContext>(client: Clien
       const match = find(c);
       if (!match) return next(); // a 404, or a preflight request
       const header = (name: string) => c.req.header(name);
-      const { optional, preflight } = excuses(c.req.method ?? "", header);
+      const method = c.req.method ?? "GET";
+      const { optional, preflight } = excuses(method, header);
       const acceptLanguage = header("Accept-Language");
       const arrival = { context: c, place: isRouted(c.req, middleware) ? { id: c.req.routeIndex } : undefined };
       const ip = () => socketAddress(c);
-      const info = { target: match, ip, proxyRemedy, acceptLanguage, header, hasLeft: () => hasHungUp(c), optional, preflight, arrival, permits };
-      const permit = await decide(client, options, c, info);
+      const info = { target: match, method, ip, proxyRemedy, acceptLanguage, header, optional, preflight, arrival, permits };
+      const hadResponse = c.finalized;
+      const isAnswered = () => !hadResponse && Boolean(c.finalized);
+      const visitor = { hasLeft: () => hasHungUp(c), isAnswered, watch: (wake: () => void) => watchVisitor(c, wake) };
+      const permit = await decide(client, options, c, Object.assign(info, visitor));
       if (!permit) return next();
       permits.push(permit);
       const { decision } = permit;

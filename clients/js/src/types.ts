@@ -67,8 +67,10 @@ export interface Details {
   limits?: Readonly<Record<string, number>>;
   /** With `all`, a refused request spends nothing. By default, units spent before the refusal stay spent. */
   mode?: "all";
-  /** Whether the caller obeys a `delay`, so that it may line up in buckets with `wait`. The middleware and `Client.wait` set it. */
+  /** Whether the caller obeys a `delay`, so that it may line up in windows with `wait`. The middleware and `Client.wait` set it. */
   can_wait?: boolean;
+  /** Marks a CORS preflight. Without an account, it skips the buckets for whose keys it lacks a value, and then also the reported ones. */
+  preflight?: boolean;
   /** For operators: in reported buckets, a take without flags and limits has those that were last used. */
   known?: boolean;
   /** The account's language. A refusal's message is in this language. */
@@ -88,7 +90,12 @@ export type DecideRequest = Details & { caller: Caller } & (
  * `path`, for which the node finds the route. With `undo`, a refund gives back what a take of the request spends in those buckets.
  * `receipts` has the `receipt` of each, in the same order.
  */
-export type ApiRequest = Omit<Details, "action"> & Receipt & { action?: ApiAction; caller?: ApiCaller; undo?: readonly string[]; receipts?: readonly string[] } & (
+export type ApiRequest = Omit<Details, "action"> & Receipt & { action?: ApiAction; caller?: ApiCaller; undo?: readonly string[]; receipts?: readonly string[] } & {
+  /** The place of a request that waits for a slot. The client sets it, so leave it out. */
+  place?: string;
+  /** The seconds since the first ask of a request with a `place`. The client sets it, too. */
+  waited?: number;
+} & (
     | { route: string; buckets?: never }
     | { buckets: readonly string[]; route?: never }
     | { method: string; path: string; route?: never; buckets?: never }

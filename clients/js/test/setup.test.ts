@@ -131,7 +131,7 @@ test("invalid options throw, and unknown ones are logged", (t) => {
   limiter(weir, { basePath: "/a" } as object);
   honoLimiter(weir, { basePath: "/a" });
   assert.deepEqual(errors(), [
-    "weir: wrong set-up: unknown option tokn: use nodes, whenAway, fallback, token, timeout, maxConnectionAge, onAway, fetch, dispatcher",
+    "weir: wrong set-up: unknown option tokn: use nodes, whenAway, fallback, token, timeout, maxConnectionAge, maxWaiting, onAway, fetch, dispatcher",
     "weir: wrong set-up: unknown option basePath: use caller, params, costs, details, revokeSession, onNotice, renewAfterDisconnect",
   ]);
 });

@@ -132,6 +132,7 @@ class Fake(ThreadingHTTPServer):
         super().__init__(("127.0.0.1", 0), _Handler)
         self.url = f"http://127.0.0.1:{self.server_port}"
         self.calls: list[Any] = []
+        self.can_queue: list[bool] = []  # whether each call has the header Weir-Can-Queue
         self.ports: list[int] = []
         self.connections: list[socket.socket] = []
         self.reply: Callable[[Any], bytes] = lambda requests: response([ALLOWED] * len(requests))
@@ -152,6 +153,7 @@ class _Handler(BaseHTTPRequestHandler):
                 self.wfile.write(self.server.pong())
             return
         requests = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        self.server.can_queue.append(self.headers["Weir-Can-Queue"] == "true")
         self.server.calls.append(requests)
         self.server.ports.append(self.client_address[1])
         self.server.connections.append(self.connection)

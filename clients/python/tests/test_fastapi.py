@@ -172,3 +172,18 @@ if not IS_OLDEST:
         app.add_middleware(yielding)
         answer = Api(app, node).send("POST /upload", content=chunks() if is_chunked else b"x" * size)
         assert answer.status_code == want
+
+
+def test_login_fails_closed_with_a_client_of_its_own(node: Node) -> None:
+    async def statuses(url: str) -> list[int]:
+        app = fastapi.FastAPI()
+        usual = AsyncClient(url, when_away="open", timeout=PATIENCE if url == node.url else 1)
+        strict = AsyncClient(url, when_away="closed", timeout=PATIENCE if url == node.url else 1)
+        app.add_middleware(asgi.WeirMiddleware, client=usual)
+        app.post("/upload", dependencies=[fastapi.Depends(limit(lambda: None, client=strict))])(lambda: "welcome")
+        app.post("/page", dependencies=[fastapi.Depends(limit(lambda: None))])(lambda: "page")
+        async with usual, strict, httpx.AsyncClient(transport=httpx.ASGITransport(app), base_url="http://api") as api:
+            return [(await api.post(path)).status_code for path in ("/upload", "/upload", "/page")]
+
+    assert asyncio.run(statuses(node.url)) == [200, 200, 200]  # the first has released its slot
+    assert asyncio.run(statuses("http://127.0.0.1:1")) == [503, 503, 200]

@@ -187,7 +187,10 @@ def test_library_chooses_the_fallback(uri: str, dead: str) -> None:
         assert [api.get("/200").status_code for _ in statuses] == statuses
 
 
-@pytest.mark.parametrize("rest", ["", "host/0", "host:port", "host?socket_timeout=1", "host?ca_file=missing"])
+@pytest.mark.parametrize(
+    "rest",
+    ["", "host/0", "host/ns/", "one/ns/shop,two/ns/shop", "host:port", "host?socket_timeout=1", "host?ca_file=missing"],
+)
 def test_invalid_uri(rest: str) -> None:
     with pytest.raises(ConfigurationError, match=r"^weir: (?!.*secret)"):
         storage_from_string(f"weir://:secret@{rest}")

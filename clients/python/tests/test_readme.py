@@ -1,4 +1,6 @@
 import re
+import subprocess
+import sys
 import textwrap
 import threading
 from pathlib import Path
@@ -33,6 +35,23 @@ def test_storage(node: Node, key: str) -> None:
     limiter.init_app(app)
     app.get("/")(limiter.limit("1/year")(lambda: ""))
     assert [app.test_client().get("/").status_code for _ in range(2)] == [200, 429]
+
+
+def test_storage_with_lazy_imports(node: Node, key: str) -> None:
+    """A new process has not registered the scheme yet. Only .ci/run python has a Python that knows the option."""
+    program = f"""
+from flask import Flask
+from flask_limiter import Limiter
+
+get_remote_address = lambda: {key!r}
+{example("storage").replace("127.0.0.1:8080", f"{node.host}?timeout={PATIENCE}")}
+app = Flask(__name__)
+limiter.init_app(app)
+app.get("/")(limiter.limit("1/year")(lambda: ""))
+print(*(app.test_client().get("/").status_code for _ in range(2)))
+"""
+    result = subprocess.run([sys.executable, "-X", "lazy_imports=all", "-c", program], capture_output=True, text=True)
+    assert result.stdout == "200 429\n", result.stderr
 
 
 def test_both_middlewares_share_a_limit_of_the_main_readme(binary: str, tmp_path: Path) -> None:

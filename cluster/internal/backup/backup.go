@@ -20,11 +20,12 @@ import (
 
 // Node has the counts and blocks of this member.
 type Node interface {
-	Owner(partition uint32) string // its name, or ""
+	// Owner returns the name of the partition's owner, or "" if it has none.
+	Owner(partition uint32) string
 	Holds(partition uint32) bool
 	// Backup returns the counts of a partition that this node holds, or with orReplica of one whose replica it has.
 	Backup(partition uint32, orReplica bool) (merge.Lineage, bool)
-	// RestoreBackup compares or merges a partition. It returns 0 unless this node holds that.
+	// RestoreBackup compares or merges a partition. It returns 0 unless this node holds the partition.
 	RestoreBackup(ctx context.Context, r *merge.Record, apply bool) merge.Overlap
 	// SpreadBlocks exchanges blocks with all members, beginning with the changes.
 	SpreadBlocks(ctx context.Context, changes ...blocks.Entry)
@@ -65,10 +66,10 @@ type Service struct {
 	members membership.Members
 	node    Node
 	records *recordsync.Store
-	limiter Limiter // never nil
+	limiter Limiter // limiter is never nil. It is a noLimiter until SetLimiter is called.
 	saver   *saver
 
-	restoring atomic.Bool // this node runs a restore, or asks the others whether it may
+	restoring atomic.Bool // restoring is true while this node runs a restore, or asks the others whether it may.
 }
 
 // New returns a service that answers the queries of other members.

@@ -62,12 +62,12 @@ func (a *Service) Restore(ctx context.Context, from io.Reader, target backupfile
 type restoreRun struct {
 	*Service
 	file   *backupfile.Reader
-	merges bool // false: it changes nothing
-	note   string
+	merges bool   // merges is false if the run only checks the backup, and changes nothing.
+	note   string // note is the backup's note, once its text frame has been read.
 	report backupfile.Report
 
-	apart      int // see Limiter.JoinCounters
-	unfinished int
+	apart      int // apart is the number of counters that keep their own period, as [Limiter.JoinCounters] reports them.
+	unfinished int // unfinished is the number of moves of counts that have failed. The report names only the first maxUnfinished.
 }
 
 // maxUnfinished is the number of unfinished moves that a report names. A command reads only so much.

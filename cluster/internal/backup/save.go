@@ -68,14 +68,15 @@ func (r *restoreRun) save(ctx context.Context) {
 type saver struct {
 	save func(note string) error
 
-	mu   sync.Mutex
-	last *saving // nil before the first
+	mu   sync.Mutex // mu protects last.
+	last *saving    // last is the running or latest save. It is nil before the first one.
 }
 
+// saving is one save of a restore to this node's disk.
 type saving struct {
-	restore string
-	done    chan struct{}
-	err     error // once done is closed
+	restore string        // restore is the ID of the restore.
+	done    chan struct{} // done is closed when the save has ended.
+	err     error         // err is the result. It may be read only after done is closed.
 }
 
 func (s *saver) answer(ctx context.Context, question string) (string, error) {

@@ -53,7 +53,7 @@ func (a *Service) Write(ctx context.Context, to io.Writer, source backupfile.Sou
 	return b.end, b.file.Close(b.end)
 }
 
-// showing shows progress while a function with a deadline waits for other members.
+// showing calls wait, which must have a deadline, and keeps advancing progress until it returns. progress may be nil.
 func showing(progress backupfile.Progress, wait func()) {
 	done := make(chan struct{})
 	go func() {
@@ -75,7 +75,7 @@ func showing(progress backupfile.Progress, wait func()) {
 type backupRun struct {
 	*Service
 	file  *backupfile.Writer
-	end   backupfile.End
+	end   backupfile.End // end collects the contents, warnings and causes of incompleteness for the end of the file.
 	pacer fair.Pacer
 }
 
@@ -124,8 +124,8 @@ func (b *backupRun) writeRecords() error {
 	return nil
 }
 
-// writePartitions asks for each partition, and again for those that had no holder. In the end it is content with the
-// replicas.
+// writePartitions asks for each partition, and again for those that had no holder. After holderPatience, it also accepts the
+// replicas' copies.
 func (b *backupRun) writePartitions(ctx context.Context, progress backupfile.Progress) error {
 	missing := make([]uint32, ring.Partitions)
 	for i := range missing {

@@ -12,6 +12,7 @@ import (
 
 	"weir/cluster/snapshot"
 	"weir/internal/storage/atomicfile"
+	"weir/internal/storage/statefiles"
 	"weir/shard"
 )
 
@@ -26,13 +27,13 @@ var estimatesMagic = [8]byte([]byte("weirest1"))
 
 var errNoEstimates = errors.New("the file is damaged, or has another format")
 
-func estimatesOf(path string) string { return path + ".estimates" }
+func estimatesOf(path string) string { return statefiles.Beside(path).Estimates }
 
-// savedEstimates is what a disk knows about that file.
+// savedEstimates is what a disk knows about FILE.estimates.
 type savedEstimates struct {
-	mu      sync.Mutex // held while writing it
-	bytes   int64      // of the estimates in it
-	isStale bool       // the last write has failed, or the file could not be loaded
+	mu      sync.Mutex // mu is held while writing the file. It protects the fields below, except in LoadEstimates.
+	bytes   int64      // bytes is the size of the estimates in the file.
+	isStale bool       // isStale is true if the last write has failed, or the file could not be loaded.
 }
 
 // SaveEstimates writes the estimates if they have changed. Without any, it removes their file.

@@ -17,6 +17,7 @@ import (
 	"weir/internal/records/blocks"
 	"weir/internal/storage/changelog"
 	"weir/internal/storage/roster"
+	"weir/internal/storage/statefiles"
 	"weir/ring"
 )
 
@@ -27,34 +28,45 @@ import (
 
 // stored is what a disk has besides its partitions, converted to this node's clock.
 type stored struct {
-	now    snapshot.Clock
-	id     uint64                // of the snapshot
-	words  []int                 // of each partition in the snapshot
-	visit  func(r *merge.Record) // gets each record, in order
-	gaps   int                   // damaged places so far
-	roster []uint32              // nil if the files have only words
-	roll   []byte                // of the last rollFrame, or nil
-	begun  snapshot.Clock        // of the snapshot
-	saved  snapshot.Clock        // of the last write
-	text   string
-	textAt snapshot.Clock
+	now    snapshot.Clock        // now is the moment of loading, to which all words are converted.
+	id     uint64                // id is the ID of the snapshot, or noSnapshot if there is none.
+	words  []int                 // words has the number of words of each partition in the snapshot.
+	visit  func(r *merge.Record) // visit is called with each record, in order.
+	gaps   int                   // gaps is the number of damaged places in the change log so far.
+	roster []uint32              // roster has the name hashes of the members at the last write. It is nil if the files have only words.
+	roll   []byte                // roll is the JSON of the last rollFrame, or nil if there was none.
+	begun  snapshot.Clock        // begun is when the snapshot began. It is zero without a snapshot.
+	saved  snapshot.Clock        // saved is when the files were last written.
+	text   string                // text is the latest text, with the blocks and the note.
+	textAt snapshot.Clock        // textAt is when text was saved. It is zero if the files have no text.
 }
 
 // Load loads a snapshot and its change log, less the time that has passed since they were saved. Call it
 // before the cluster opens. Of a damaged change log it loads the intact part, and keeps a copy in path.changes.damaged.
 //
-// After an error nothing is loaded. Unless the error is that there is no file, partitions of which no other node
-// has a copy then count as lost. Files of another hash key that have no counts and no blocks are removed, and the error
-// is then that there is no file.
+// After an error nothing is loaded, and partitions of which no other node has a copy count as lost. That does not apply to
+// a first start, for which the error is that there is no file. Files of another hash key that have no counts and no blocks
+// are removed, and the start then counts as a first one.
 func (d *Disk) Load(path string) (snapshot.Info, error) {
 	info, err := d.loadFiles(path)
+	isFirstStart := errors.Is(err, fs.ErrNotExist) && !hasRunBefore(path)
 	if mark, ok := errors.AsType[changelog.HashKeyError](err); ok {
 		err = d.removeIfEmpty(path, mark, err)
+		isFirstStart = errors.Is(err, fs.ErrNotExist)
 	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err != nil && !isFirstStart {
 		d.node.Resume(nil, d.unusedFor(path))
 	}
 	return info, err
+}
+
+// hasRunBefore reports whether there are files that a node writes only after its first snapshot.
+func hasRunBefore(path string) bool {
+	beside := statefiles.Beside(path)
+	return slices.ContainsFunc([]string{beside.Changes, beside.Records}, func(name string) bool {
+		file, err := os.Stat(name)
+		return err == nil && file.Size() > 0
+	})
 }
 
 // unusedFor returns the time since a snapshot or its change log was last written.
@@ -200,8 +212,8 @@ func (s *stored) parseText() (blocked []blocks.Entry, note string, err error) {
 type loader struct {
 	*Disk
 	stored   stored
-	passed   time.Duration // since the last write
-	replayed bool          // the files have a record
+	passed   time.Duration // passed is the time since the files were last written.
+	replayed bool          // replayed is true once a record has been applied to a partition.
 }
 
 func (l *loader) loadSnapshot(path string, trailer []merge.Record) error {

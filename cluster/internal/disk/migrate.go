@@ -9,5 +9,5 @@ func idWithoutTrailer(saved snapshot.Clock) uint64 {
 	return uint64(saved.Deciding)<<32 ^ uint64(saved.Wall)
 }
 
-// TakeOnlyWords reports, once, whether the disk has loaded such a snapshot.
+// TakeOnlyWords reports whether the disk has loaded a snapshot that has only words. It returns true at most once.
 func (d *Disk) TakeOnlyWords() bool { return d.onlyWords.Swap(false) }

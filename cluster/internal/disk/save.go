@@ -60,7 +60,7 @@ func (d *Disk) writeSnapshot(path, note string, finishing func()) (int, error) {
 // the copies of all journals would take over 50 MB.
 type trailerRecords struct {
 	encoded    [][]byte
-	aloneWords int // in the records of local decisions
+	aloneWords int // aloneWords is the number of words in the records of local decisions.
 }
 
 func (a *trailerRecords) add(r merge.Record) {

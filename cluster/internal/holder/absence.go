@@ -10,21 +10,25 @@ import (
 	"weir/rpc"
 )
 
-// absence is what a node knows about members that have gone missing with their copies. Detector.mu
-// protects it.
+// absence is what a node knows about members that have gone missing with their copies. A break is the loss of a member that may
+// have held partitions, by a failure or the end of a leave. Detector.mu protects an absence. Its times are on the steady clock.
 type absence struct {
-	broken   bool  // some member has
-	brokenAt int64 // the last time
-	ended    bool  // a run of a member has ended for certain, or this node has loaded a disk or a replica
-	deserted bool  // a member has left in good order, and no other has been active since
+	broken   bool  // broken is true once this node has seen a break, learned of one, or resumed from its disk.
+	brokenAt int64 // brokenAt is the time of the latest break. It is valid only if broken is true.
+	ended    bool  // ended is true once a member's run has vanished from the view, and after Resume or the restore of a backup.
+	deserted bool  // deserted is true if a member has left in good order, and no other member has been active since.
 
-	awaited    []uint32 // members from before this node's start that it has not seen since
+	// awaited has the name hashes of members from before this node's start that it has not seen active since.
+	awaited []uint32
+	// awaitUntil is when this node stops waiting for the awaited members.
 	awaitUntil int64
-	doubtUntil int64 // see missesMembers
-	returnedAt int64 // when a member last became active
+	// doubtUntil is the time until which the copies of a recently missing member may still arrive. Until then missesMembers is true.
+	doubtUntil int64
+	// returnedAt is when an awaited or inactive member last became active, or 0 if none has.
+	returnedAt int64
 
-	lasting  func() time.Duration // see SetCountsLast
-	countEnd int64                // when the counts of other nodes will have expired
+	lasting  func() time.Duration // lasting returns how long counts may last from now on. It is nil unless SetCountsLast has set it.
+	countEnd int64                // countEnd is when the counts of other nodes will have expired, according to their answers to surveys.
 }
 
 // SetCountsLast sets the function that tells for how long counts may last from now on. A loss of counts is
@@ -46,8 +50,8 @@ func (d *Detector) countsLast(now int64) time.Duration {
 	return last
 }
 
-// Resume says that this node's disk is from a cluster with that [Detector.Roster], which it was part of
-// until some time ago.
+// Resume tells the detector that this node has run before, and last wrote its disk some time ago. roster is the
+// [Detector.Roster] on that disk, or nil if the disk could not be loaded. The detector then awaits the roster's other members.
 func (d *Detector) Resume(now int64, roster []uint32, ago time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -97,7 +101,7 @@ func (d *Detector) missingMembers() []uint32 {
 // missesMembers reports whether members are missing, or were so lately that their copies may still be on their way.
 func (d *Detector) missesMembers() bool { return d.missing.Load() != nil }
 
-// setMissing must be called with mu held.
+// setMissing publishes the missing members. missesMembers stays true for mergeTime after the last one is back. The caller must hold mu.
 func (d *Detector) setMissing(now int64, members []uint32) {
 	if len(members) > 0 {
 		d.absence.doubtUntil = now + int64(mergeTime)
@@ -109,7 +113,8 @@ func (d *Detector) setMissing(now int64, members []uint32) {
 	d.missing.Store(new(members))
 }
 
-// doubtMembers notes that the others have missed this node. The caller must hold mu.
+// doubtMembers makes missesMembers true for mergeTime, because other members may have counted without this node during its
+// pause. The caller must hold mu.
 func (d *Detector) doubtMembers(now int64) {
 	if len(d.members) > 0 {
 		d.absence.doubtUntil = now + int64(mergeTime)
@@ -117,7 +122,7 @@ func (d *Detector) doubtMembers(now int64) {
 	}
 }
 
-// learnBreak notes what another node knows.
+// learnBreak notes a break that this node has not seen itself, and when the counts that it may have lost will have expired.
 func (d *Detector) learnBreak(brokenAt, countEnd int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -186,8 +191,8 @@ func (d *Detector) lastBreak() (at int64, ok bool) {
 // mergeTime is how long the copies of a member that is back may take to arrive.
 const mergeTime = 10 * time.Second
 
-// awaitsCopies reports whether a member is just back, or all others have left. If this node hung meanwhile, they have
-// taken their counts along.
+// awaitsCopies reports whether a member has returned within mergeTime, or all other members have left. If this node hung while
+// they left, they have taken their counts along.
 func (d *Detector) awaitsCopies(now int64) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -208,7 +213,7 @@ func (d *Detector) AwaitsMembers(now int64) bool {
 	return len(d.absence.awaited) > 0 && now < d.absence.awaitUntil
 }
 
-// Roster returns the sorted hashes of the names of all members, including failed and awaited ones.
+// Roster returns the roster, which is the sorted hashes of the names of all members, including failed and awaited ones.
 func (d *Detector) Roster(now int64) []uint32 {
 	d.mu.Lock()
 	defer d.mu.Unlock()

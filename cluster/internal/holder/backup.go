@@ -31,8 +31,8 @@ func (p *Partition) RestoreBackup(now int64, sealed *merge.Lineage, apply bool, 
 	return overlap
 }
 
-// settled reports whether this node is the holder, and no copy of another node is arriving. After a pause it
-// begins to find that out.
+// settled reports whether this node is the holder, and no copy of another node is arriving. After a pause, it starts to ask
+// whether this node still is the holder.
 func (p *Partition) settled() bool {
 	return p.role == roleHolder && !p.retired && p.confirm() && len(p.lease.arrivals) == 0
 }

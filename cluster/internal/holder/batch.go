@@ -9,10 +9,11 @@ import (
 // This file joins the streams of a partition to the flows of its node.
 
 const (
-	wordBytes    = 18 // in a message
-	messageBytes = 32 // without words and chunk, roughly
+	wordBytes    = 18 // wordBytes is the size of a word in a message.
+	messageBytes = 32 // messageBytes is the rough size of a message without its words and its chunk.
 
-	// longestTurn is how long a copy or a lineage goes on before those of other partitions. A half is of no use.
+	// longestTurn is how long the batches of one copy or lineage may go ahead of other partitions. They get a turn of several
+	// batches because half a copy is of no use.
 	longestTurn = time.Second
 
 	// inexactAfter is the delay from which package rpc makes the words of a batch fuller, to be safe.
@@ -42,7 +43,7 @@ func (p *Partition) sendBatch(s *stream, m rpc.Message, pri priority) {
 	p.sendMessage(s.to, m)
 }
 
-// free frees the share of the batch in flight, if the peer has answered that one.
+// free frees the window share of the batch in flight, if number is that batch's.
 func (p *Partition) free(s *stream, number uint64) {
 	if s.awaits(number) {
 		p.peers.flows.answer(p.now, s.share, time.Duration(p.now-s.sentAt), p.peers.lateAfter(s.to))

@@ -6,11 +6,12 @@ import (
 
 	"weir/leaky"
 	"weir/shard"
+	"weir/tests/kit/leakytest"
 )
 
 // BenchmarkCounters measures a holder whose cluster is undisturbed.
 func BenchmarkCounters(b *testing.B) {
-	for _, kind := range leaky.AllKinds() {
+	for _, kind := range leakytest.AllKinds() {
 		if !kind.Counts {
 			continue
 		}

@@ -16,13 +16,13 @@ const keptChanges = 64
 // Counts leave in rounds, so that each gets its turn. A round has all that had changed when it began. It is sorted,
 // which also scatters it over the receiver's table, see [shard.Table.Reserve].
 type changes struct {
-	list  []uint64
-	round int // list[:round] is what is left of the round, without repetitions
-	to    int // list[:to] is the batch in flight
-	least int // the list has at least this many different counts
+	list  []uint64 // list has the current round, followed by the counts that have changed since the round began.
+	round int      // round is the length of what is left of the round. list[:round] has no repetitions.
+	to    int      // to is the length of the batch in flight, which is list[:to]. It is 0 if there is none.
+	least int      // least is a lower bound on the number of different counts in list. It saves sorting.
 
-	passed int  // acknowledged counts that the array still has before the list
-	isSeen bool // unseen has returned the round
+	passed int  // passed is the number of acknowledged counts that still take space in the array in front of list.
+	isSeen bool // isSeen is true once unseen has returned the current round.
 }
 
 func (c *changes) add(fingerprint uint64) {
@@ -49,7 +49,7 @@ func (c *changes) has(fingerprint uint64) bool {
 	return isInRound || slices.Contains(c.list[c.round:], fingerprint)
 }
 
-// unseen returns the counts, but those of a round only once. A long round would otherwise go to the disk again and again.
+// unseen returns the counts in the set, but those of a round only once. A long round would otherwise go to the disk again and again.
 func (c *changes) unseen() []uint64 {
 	if c.isSeen {
 		return c.list[c.round:]

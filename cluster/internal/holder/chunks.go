@@ -8,11 +8,11 @@ import (
 
 // lineageChunks is an encoded lineage on its way to another node. Each batch of a stream carries one chunk.
 type lineageChunks struct {
-	data   []byte // nil until the first chunk leaves
-	at     int64  // when it was encoded
-	offset int    // of the first byte that the receiver lacks
-	end    int    // of the last chunk that has left
-	split  bool   // it takes several batches, with the words that go with it
+	data   []byte // data is the encoded lineage. It is nil until the first chunk leaves.
+	at     int64  // at is when data was encoded, on the deciding clock.
+	offset int    // offset is the position in data of the first byte that the receiver lacks.
+	end    int    // end is the position in data at which the last chunk sent ends.
+	split  bool   // split is true if the lineage and the words that go with it take several batches.
 }
 
 func newLineageChunks(h *merge.Lineage, at int64) lineageChunks {

@@ -7,8 +7,8 @@ import "weir/rpc"
 // anything, and a replica asks its holder before it takes over. If they get no answer, they ask
 // all nodes.
 type inquiry struct {
-	number uint64 // 0 if there is no question
-	pauses uint64 // of this node, when it asked
+	number uint64 // number identifies the open question, and the answer repeats it. It is 0 if no question is open.
+	pauses uint64 // pauses is this node's count of pauses when it asked. A later pause outdates the answer.
 	backOff
 }
 
@@ -53,8 +53,7 @@ func (p *Partition) confirmLease() {
 	p.reroute = true
 }
 
-// confirmReplica asks the holder whether this node still is the replica, if it was paused since
-// it knew.
+// confirmReplica asks the holder whether this node still is the replica, unless that was confirmed after this node's last pause.
 func (p *Partition) confirmReplica() {
 	if p.confirmedAtPause != p.peers.CountPauses(p.now) {
 		p.inquire(p.holder, askCopyNeeded)

@@ -7,23 +7,25 @@ import (
 )
 
 const (
-	checkReplica = 5 * time.Second        // how often a replica asks whether it is still needed
-	checkCopy    = 600 * time.Millisecond // the same for any other copy, which should not last
-	newsLifetime = 300 * time.Millisecond // age at which news about the holder is ignored; a holder that is not the owner makes offers more often
+	checkReplica = 5 * time.Second // how often a replica asks whether it is still needed
+	// checkCopy is how often other copies ask, because they should not last.
+	checkCopy = 600 * time.Millisecond
+	// newsLifetime is the age at which news about the holder is ignored. A holder that is not the owner makes offers more often.
+	newsLifetime = 300 * time.Millisecond
 )
 
 // copyState is what a node keeps while it has a copy of another holder's partition.
 type copyState struct {
-	follows   bool   // it stores the updates of the holder; otherwise it is left over
-	replicaBy uint64 // number of the update that made it the replica
-	checkedAt int64  // when it was last written, or the holder was asked about it
-	merging   offer  // to the holder, which may lack changes
-	restored  bool   // it has counts of a snapshot that the holder must get
+	follows   bool   // follows is true if the copy stores the holder's updates. Otherwise the copy is left over.
+	replicaBy uint64 // replicaBy is the number of the update that made this copy the replica. It reveals an outdated revocation.
+	checkedAt int64  // checkedAt is when the copy was last written, or the holder was last asked about it, on the steady clock.
+	merging   offer  // merging offers the copy to a holder that may lack its changes. It is zero if no offer is under way.
+	restored  bool   // restored is true if the copy has counts from the disk that no holder has merged yet.
 
-	mergedInto uint64     // the lineage of the last holder that has merged it
-	partial    bool       // it is new, and lacks words and its lineage
-	chunks     assembly   // of a revised lineage
-	staged     []rpc.Word // the words that go with that
+	mergedInto uint64     // mergedInto is the lineage ID of the last holder that has merged this copy, or 0.
+	partial    bool       // partial is true while a new copy still lacks its lineage and some of its words.
+	chunks     assembly   // chunks has the part of a revised lineage that has arrived so far.
+	staged     []rpc.Word // staged has the words that belong to that lineage. They reach the table only together with it.
 }
 
 // maintainCopy does everything that is due while another node is the holder, or none is.
@@ -68,7 +70,7 @@ func (p *Partition) maintainCopy() {
 }
 
 // waitsInLine reports whether the rest of this copy, or of its merge, probably just waits for its turn. On a narrow link
-// hundreds do, and their questions about the holder would fill it.
+// hundreds of partitions wait like that, and their questions about the holder would fill the link.
 func (p *Partition) waitsInLine() bool {
 	c := &p.copy
 	isCopied := c.follows && c.partial

@@ -63,8 +63,8 @@ func (p *Partition) Prolong(first, until, at int64) {
 	}
 }
 
-// dropEarlier drops the old counters of a brief period whose counter a decision has just begun. It leaves two, for
-// nodes whose clocks are behind. The caller must hold changing.
+// dropEarlier drops the old counters of a brief period after a decision has begun a new one. A period is brief if its counters
+// outlive many later ones. dropEarlier leaves two, for nodes whose clocks are behind. The caller must hold changing.
 func (p *Partition) dropEarlier(check *leaky.Check, at int64) {
 	const kept, searched = 2, 12 // a caller with longer pauses leaves few counters
 	if check.Zoned.End == 0 || !check.Rule.Brief() {

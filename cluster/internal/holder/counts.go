@@ -11,12 +11,12 @@ import (
 // have returned [Decide] for the check, or Decides true.
 //
 // Calls may run at the same time as far as [shard.Table.Apply] allows, unless the action gives units back. The caller
-// of such an action waits until the replica has the change, see ReplicaHas.
+// of such an action usually waits until the replica has the change, see ReplicaHas.
 func (p *Partition) Apply(action leaky.Action, check *leaky.Check, at int64) leaky.Result {
 	return p.apply(action, check, at, false)
 }
 
-// apply is Apply, which the compiler inlines, so that an undisturbed take needs no further call. noting says that
+// apply does the work of Apply. The compiler inlines Apply, so an undisturbed take needs no further call. noting says that
 // applyAndNote is the caller.
 func (p *Partition) apply(action leaky.Action, check *leaky.Check, at int64, noting bool) leaky.Result {
 	unusual := action.GivesBack() || p.disturbed()
@@ -66,6 +66,9 @@ func (p *Partition) giveBack(action leaky.Action, check *leaky.Check, at int64) 
 		changed = true
 		p.change(fingerprint, 0, p.logged && p.mustSave(action, check, fingerprint, at))
 	})
+	if p.usedOnce != nil {
+		p.noteLowered(check.Fingerprint)
+	}
 	if changed && check.NeedsPartition() && !p.lease.uncopied.release(action, check) {
 		p.change(check.Fingerprint, 0, false) // it stands for the other words in ReplicaHas
 	}
@@ -75,7 +78,8 @@ func (p *Partition) giveBack(action leaky.Action, check *leaky.Check, at int64) 
 	return res
 }
 
-// begins reports whether a take or a charge that has changed a count is its first. With NoRoom, it has begun from an estimate.
+// begins reports whether a take or a charge that has changed a counter was the counter's first. With NoRoom, the counter has
+// begun from an estimate.
 func begins(check *leaky.Check, res leaky.Result) bool {
 	return (check.Rule.Used(res) == check.Cost || res.NoRoom) && check.Rule.Traits().OneTally()
 }

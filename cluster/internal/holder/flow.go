@@ -20,9 +20,9 @@ import (
 type priority uint8
 
 const (
-	current priority = iota // changes for the replica, with the lineage that it needs to store them
-	bulk                    // new copies and merges
-	urgent                  // never waits, because a call or a change of role waits for it
+	current priority = iota // current is for the replica's changes, with the lineage that it needs to store them.
+	bulk                    // bulk is for new copies and merges.
+	urgent                  // urgent batches never wait, because a call or a change of role waits for them.
 )
 
 // currentShare is how many bytes of current batches leave for each of bulk batches, while both wait.
@@ -34,25 +34,28 @@ type flows struct {
 	list []*flow
 }
 
-// flow is the batches to one peer.
+// flow paces the batches to one peer. flows.mu protects it, and its times are on the steady clock.
 type flow struct {
 	to     rpc.Node
 	window sendWindow
 
-	sent, freed int64         // bytes so far; the difference is under way
-	quietSince  int64         // the last answer, or the first batch after it if none was under way
-	timeout     time.Duration // after which all that is under way counts as lost
+	// sent and freed are the bytes sent so far, and those acknowledged or given up. The difference is under way.
+	sent, freed int64
+	// quietSince is when an answer last freed bytes, or when a batch left while none was under way, whichever is later.
+	quietSince int64
+	// timeout is the time after quietSince at which all bytes under way count as lost.
+	timeout time.Duration
 
-	lines      [urgent]line
-	bulkCredit int // bulk batches come first while it is positive
+	lines      [urgent]line // lines has the partitions that wait for the window, by priority. Urgent batches never wait.
+	bulkCredit int          // bulkCredit balances the two lines by currentShare. Bulk batches come first while it is positive.
 }
 
-// share is the place of a batch in its flow.
+// share is the part of its flow's window that a batch occupies.
 type share struct {
 	flow  *flow
-	end   int64 // flow.sent, with the batch
-	load  int   // bytes under way, with the batch
-	since int64 // flow.quietSince, when it left
+	end   int64 // end is flow.sent just after the batch left. The share is free once flow.freed reaches it.
+	load  int   // load is the number of bytes that were under way then, including the batch.
+	since int64 // since is flow.quietSince when the batch left.
 }
 
 // of returns the flow to a peer. The caller must hold mu.
@@ -67,7 +70,7 @@ func (fs *flows) of(to rpc.Node) *flow {
 	return f
 }
 
-// keep forgets the flows to other nodes than the members. These may have new connections, so their timeouts begin anew.
+// keep forgets the flows to nodes that are not members. The members may have new connections, so keep resets their timeouts.
 func (fs *flows) keep(isMember func(rpc.Node) bool) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
@@ -83,8 +86,8 @@ func timeoutFor(trip time.Duration) time.Duration { return min(max(minTimeout, 2
 type request struct {
 	partition uint32
 	priority  priority
-	continues bool // it belongs at the head of its line
-	isTurn    bool // it need not queue behind others
+	continues bool // continues is true if the batch goes on with a transfer, and so belongs at the head of its line.
+	isTurn    bool // isTurn is true if the partition need not queue behind others, because it is being ticked.
 }
 
 // admit returns how many bytes a batch may carry. If that is 0, the partition is in line now.
@@ -124,7 +127,7 @@ func (fs *flows) send(now int64, to rpc.Node, bytes int, p priority) share {
 	return share{f, f.sent, int(f.sent - f.freed), f.quietSince}
 }
 
-// answer notes that the peer has answered a batch after a round trip. For late, see [sendWindow.measure].
+// answer notes that the peer has answered a batch after a round trip. late is the round trip at which heartbeats count as late.
 func (fs *flows) answer(now int64, s share, trip, late time.Duration) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
@@ -209,8 +212,8 @@ func (f *flow) nextLine() *line {
 
 // line is a queue in which each partition waits at most once.
 type line struct {
-	order   []uint32
-	waiting map[uint32]bool
+	order   []uint32        // order has the waiting partitions, with the next one first.
+	waiting map[uint32]bool // waiting has the same partitions as a set.
 }
 
 func (l *line) empty() bool { return len(l.order) == 0 }

@@ -6,13 +6,13 @@ import (
 	"weir/rpc"
 )
 
-// answerTimeout is how long most calls wait for the answer to a grant, see grantDue.
+// answerTimeout is how long most calls wait for the answer to a grant. grantDue has the exception.
 const answerTimeout = 30 * time.Millisecond
 
 // grant is a lease that this node has given to another, which has not answered yet.
 type grant struct {
-	message rpc.Message
-	madeAt  int64
+	message rpc.Message // message is the grantLease, which is kept for repeating it.
+	madeAt  int64       // madeAt is when the grant was first sent, on the steady clock.
 	sending backOff
 }
 

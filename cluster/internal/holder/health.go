@@ -8,10 +8,15 @@ import (
 
 // Health is how a peer answers heartbeats.
 type Health struct {
-	Silence    time.Duration // that counts against it: longer after a broken connection, shorter after a pause of this node
-	Unheard    time.Duration // since its last frame arrived
-	Unanswered time.Duration // since the oldest heartbeat without an answer was sent
-	Delay      time.Duration // of its last late answer if it is late or slow, or 0
+	// Silence is the silence that counts against the peer. It is longer than Unheard after a broken connection, and shorter
+	// after a pause of this node or while the peer rests.
+	Silence time.Duration
+	// Unheard is the time since the peer's last frame arrived.
+	Unheard time.Duration
+	// Unanswered is the age of the oldest heartbeat without an answer, or 0 if there is none.
+	Unanswered time.Duration
+	// Delay is the round trip of the peer's last late answer. It is 0 if the peer is quick, or this node suspects itself.
+	Delay time.Duration
 }
 
 // Health returns how the peer answers.

@@ -13,9 +13,9 @@ import (
 // correction that found too few units, and otherwise at a bounded rate.
 
 const (
-	journalPace     = 2 * time.Millisecond // between two copies of a lineage, for each of its words and entries
-	minJournalPause = 4 * Beat             // a new replica is complete only in such a pause
-	journalTrips    = 3                    // round trips to a slow copy in that pause
+	journalPace     = 2 * time.Millisecond // journalPace is the pause between two copies of a lineage, for each of its words and entries.
+	minJournalPause = 4 * Beat             // minJournalPause is the shortest such pause. A new replica can become complete only during one.
+	journalTrips    = 3                    // journalTrips is how many round trips to a slow copy the pause must allow.
 
 	// A copy costs its nodes about 10 µs for each entry. At journalPace, a thousand busy partitions would take several cores
 	// just when a node is missing, and make the others seem to fail too. So the partitions of a node also take turns.
@@ -27,7 +27,7 @@ const (
 // turns lines up the copies of all journals of a node.
 type turns struct {
 	mu  sync.Mutex
-	end int64 // of the last turn
+	end int64 // end is when the last turn ends, on the steady clock. mu protects it.
 }
 
 // take returns the end of a turn of that length, which follows all earlier ones.
@@ -38,12 +38,16 @@ func (t *turns) take(now int64, length time.Duration) int64 {
 	return t.end
 }
 
-// journaling is what the holder keeps about the journal.
+// journaling is what the holder keeps about the journal. Its times are on the steady clock.
 type journaling struct {
-	unshared bool  // it has entries that the replica and the disk lack
-	dueAt    int64 // when they may get these
-	turnEnd  int64 // of its last copy that was not urgent
-	missedAt int64 // when a member was last missing
+	// unshared is true if the journal has entries that the replica and the disk lack.
+	unshared bool
+	// dueAt is the earliest time for sharing the journal again, unless that is urgent. 0 means as soon as possible.
+	dueAt int64
+	// turnEnd is the end of the turn that the last copy of the journal took, unless that was urgent. The next copy waits for it.
+	turnEnd int64
+	// missedAt is when the journal was last opened or kept open, usually because a member was missing.
+	missedAt int64
 }
 
 // journals reports whether the journal may need the action. Undisturbed counters must get through it quickly.
@@ -64,6 +68,7 @@ func changesCount(action leaky.Action, check *leaky.Check) bool {
 	return action == leaky.Reset || !check.Rule.Bans()
 }
 
+// disturbed reports whether another node may have changes of this partition: the journal is open, or members are missing.
 func (p *Partition) disturbed() bool { return p.lineage.Journal.IsOpen() || p.peers.missesMembers() }
 
 // applyAndNote applies an action to a counter, and enters it in the journal. An undisturbed holder enters only
@@ -113,7 +118,7 @@ func (p *Partition) noteLostReset(check *leaky.Check, at int64) {
 	}
 }
 
-// shareJournal has the copies and the disk get the lineage. Unlike revised, it does not postpone the fold.
+// shareJournal makes the copies and the disk get the lineage, with its journal. Unlike revised, it does not postpone the fold.
 func (p *Partition) shareJournal() {
 	j := &p.journaling
 	p.unsaved.revised = true
@@ -156,8 +161,8 @@ func (p *Partition) maintainJournal() {
 	}
 }
 
-// outdateCopies makes the lineage newer than that of the replica, which may lack entries of the journal. Otherwise a
-// holder that has merged the replica's copy would not want this one.
+// outdateCopies makes the lineage newer than that of the replica, which may lack entries of the journal. Otherwise a holder
+// that has merged the replica's copy would not want this node's copy.
 func (p *Partition) outdateCopies() {
 	if p.role == roleHolder && p.lineage.Journal.Entries() > 0 {
 		p.lineage.Head.Number++
@@ -172,7 +177,8 @@ func (p *Partition) openJournal() {
 	}
 }
 
-// tidyJournal closes the journal once no copy can turn up that it would concern.
+// tidyJournal closes the journal once no copy can turn up that it would concern. calm says that the partition's situation,
+// lineage and copies have not changed for foldAfter, and that no offered copy is arriving.
 func (p *Partition) tidyJournal(calm bool, at int64) {
 	p.maintainJournal()
 	j := &p.lineage.Journal

@@ -41,42 +41,45 @@ import (
 type peerState uint8
 
 const (
-	peerQuick peerState = iota // lost packets can explain its late answers, if it has any
-	peerLate                   // it keeps its partitions, and calls wait for it
-	peerSlow                   // waiting for it costs more than a takeover
+	peerQuick peerState = iota // peerQuick means that lost packets can explain the peer's late answers, if it has any.
+	peerLate                   // peerLate means that the peer keeps answering late. It keeps its partitions, and calls wait for it.
+	peerSlow                   // peerSlow means that waiting for the peer costs more than a takeover.
 )
 
 // selfState is how this node is doing, to judge by the answers of its peers.
 type selfState uint8
 
 const (
-	selfWell    selfState = iota // a delay is the peer's
-	selfStalled                  // it has probably just stood still, or is cut off; pause.go has the stalls that it sees itself
-	selfLate                     // it, or its network, keeps delaying most answers
+	// selfWell means that a delay is the peer's.
+	selfWell selfState = iota
+	// selfStalled means that this node has probably just stood still, or is cut off. pause.go has the stalls that it sees itself.
+	selfStalled
+	// selfLate means that this node, or its network, keeps delaying most answers.
+	selfLate
 )
 
 // suspectsItself reports whether a delay may be this node's own, and so proves nothing about a peer.
 func (s selfState) suspectsItself() bool { return s != selfWell }
 
 const (
-	minAnswers  = 4           // late answers that make a peer late; fewer may be lost packets
-	minTimeouts = 4           // timeouts that make a late peer slow, likewise
-	evidenceFor = time.Second // how long a series of late answers, or of timeouts, counts after its last one
+	minAnswers  = 4           // minAnswers is how many late answers make a peer late. Fewer may be due to lost packets.
+	minTimeouts = 4           // minTimeouts is how many timeouts make a late peer slow, for the same reason.
+	evidenceFor = time.Second // evidenceFor is how long a series of late answers, or of timeouts, counts after its last one.
 )
 
 // lateness is the evidence for the state of a peer. Answers that arrive together count as one, because one stall has
 // held them all up.
 type lateness struct {
-	since   int64 // when the current series of late answers began; 0 after a quick answer, and while this node is selfLate
-	answers int   // in that series, since this node last stalled
-	last    int64 // when the latest late answer arrived
-	trip    int64 // how long that one took
+	since   int64 // since is when the current series of late answers began. It is 0 after a quick answer, and while this node is selfLate.
+	answers int   // answers is the number of late answers in that series since this node last stalled.
+	last    int64 // last is when the latest late answer arrived, or 0 if there is none.
+	trip    int64 // trip is the round trip of that answer, in nanoseconds.
 
-	lateUntil int64 // when the peer becomes quick again
-	improved  bool  // an answer has been quick since lateUntil was last extended
+	lateUntil int64 // lateUntil is when the peer becomes quick again.
+	improved  bool  // improved is true if an answer has been quick since lateUntil was last extended.
 
-	timeouts      int   // each within evidenceFor of the one before
-	timeoutsUntil int64 // when they stop counting
+	timeouts      int   // timeouts is the length of the current series of timeouts, each within evidenceFor of the one before.
+	timeoutsUntil int64 // timeoutsUntil is when that series stops counting.
 }
 
 // state returns the state that the evidence shows.

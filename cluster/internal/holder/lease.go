@@ -7,19 +7,26 @@ import (
 	"weir/rpc"
 )
 
-// retryAfter is the time of the first attempt at most things, see [backOff]. It is also the time between two offers.
+// retryAfter is how long the first attempt of a [backOff] waits for its answer. It is also the time between two offers of the lease.
 const retryAfter = 100 * time.Millisecond
 
 // lease is what the holder keeps: its replica, and other copies of the partition.
 type lease struct {
-	replica      stream               // to the replica
-	next         stream               // to a new copy that will replace the replica
-	obsolete     map[rpc.Node]backOff // other copies, with the requests to drop them
-	askedAt      int64                // when the last offer was sent; the answer to any counts
-	wanted       bool                 // the owner has accepted the offer
-	journalsSent int                  // for the handover
+	// replica is the stream to the replica. Without a replica it has no receiver, but still counts the admitted units.
+	replica stream
+	// next is the stream to a new copy that will replace the replica. It is zero if no copy is being built.
+	next stream
+	// obsolete has the nodes whose copies are no longer needed. Each value paces the requests to drop the copy.
+	obsolete map[rpc.Node]backOff
+	// askedAt is when the lease was last offered to the owner or refused by it, or 0. The answer to any offer counts.
+	askedAt int64
+	// wanted is true once the owner has said that it wants the lease.
+	wanted bool
+	// journalsSent is how often the handover has waited for the journal, at most maxJournalsSent.
+	journalsSent int
 	uncopied     uncopied
-	arrivals     []*arrival // copies that other nodes offer for merging
+	// arrivals has the copies that other nodes are offering for a merge.
+	arrivals []*arrival
 }
 
 // maintainLease keeps a replica where the view wants it. If this node is not the owner, the

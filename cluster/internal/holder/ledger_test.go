@@ -8,6 +8,7 @@ import (
 	"weir/internal/storage/roster"
 	"weir/leaky"
 	"weir/tests/kit/effort"
+	"weir/tests/kit/leakytest"
 )
 
 var ledgers = flag.Int("ledgers", effort.Rounds(25), "random schedules to compare with a ledger")
@@ -31,7 +32,7 @@ var (
 )
 
 func kindsThatCount() (found []leaky.Kind) {
-	for _, kind := range leaky.AllKinds() {
+	for _, kind := range leakytest.AllKinds() {
 		if kind.Counts {
 			found = append(found, kind.Kind)
 		}

@@ -33,15 +33,15 @@ func (p *Partition) newLineageID(at int64) uint64 {
 	return merge.NewID(at, hash(p.peers.self, p.id, p.lineages, at))
 }
 
-// revised has the copies and the disk get the lineage after a change.
+// revised notes a change of the lineage, so that the copies and the disk get it. It also postpones the fold.
 func (p *Partition) revised() {
 	p.lease.replica.revise()
 	p.lease.next.revise()
 	p.unsaved.revised, p.calmSince = true, p.now
 }
 
-// brokenSince returns when the cluster has last lost a member, as far as this node knows. If it has
-// not, a partition without any copy is a new one.
+// brokenSince returns when the cluster last lost a member, on the deciding clock. ok is false if this node knows of no such
+// loss. A partition without any copy is then a new one.
 func (p *Partition) brokenSince(at int64) (since int64, ok bool) {
 	brokenAt, ok := p.peers.lastBreak()
 	return at - (p.now - brokenAt), ok
@@ -61,7 +61,7 @@ func (p *Partition) inheritLoss() {
 	p.reviewLost()
 }
 
-// reviewLost ends the marking when no member is missing, and no more counts are on their way.
+// reviewLost stops marking answers as degraded for lost counts when no member is missing, and no more counts are on their way.
 func (p *Partition) reviewLost() {
 	if p.lostAt == 0 || p.peers.Placement().anyFailed() {
 		return
@@ -81,7 +81,7 @@ func (p *Partition) Lost(check *leaky.Check, at int64) bool {
 	return p.lostAt != 0 && at-p.lostAt < int64(check.Rule.Window())
 }
 
-// Dismiss forgets that the partition lacks counts, and reports whether this node holds it and it did.
+// Dismiss forgets that the partition lacks counts. It returns false if this node is not the holder, or no counts were lost.
 func (p *Partition) Dismiss(now int64) bool {
 	if p.role != roleHolder || !p.lineage.Lost() {
 		return false

@@ -42,7 +42,7 @@ func (m *marks) distinct() []uint64 {
 	return kept
 }
 
-// emptied returns an empty list, with the memory of this one unless that is much.
+// emptied returns an empty list, which reuses the memory of this one unless that is large.
 func (m *marks) emptied() marks {
 	if cap(m.list) > shortMarks {
 		return marks{}

@@ -19,8 +19,8 @@ import (
 // offer is a stream to a holder that merges.
 type offer struct {
 	stream
-	head     merge.Version // of the copy; zero if plain words are sent
-	accepted bool          // the holder wants the copy
+	head     merge.Version // head is the version of the offered copy. It is zero if the offer sends plain words.
+	accepted bool          // accepted allows chunks to leave. It is true once the holder wants the copy, and at once for a local table.
 }
 
 // next returns the next message of the offer, with at most that many bytes. seal returns the copy in the table.
@@ -80,7 +80,7 @@ func (p *Partition) discardPartialCounts() {
 	}
 }
 
-// remindAfter is how often an offer that waits for its turn says so. The holder would otherwise stop expecting it.
+// remindAfter is how often an offer that waits for its turn sends an empty message. The holder would otherwise stop expecting it.
 const remindAfter = arrivalTimeout / 3
 
 // admitOffer reports whether an offer may send a message now, and with how many bytes. An empty one asks the holder how
@@ -143,11 +143,11 @@ func (p *Partition) markAll(s *stream) { s.dirty.addAll(p.table, p.clock()) }
 // arrival is an offer as the holder sees it.
 type arrival struct {
 	from    rpc.Node
-	lineage uint64
-	chunks  assembly
-	number  uint64 // of the latest message
-	heardAt int64
-	merged  bool // but the sender does not know yet
+	lineage uint64   // lineage is the ID of the offered copy's lineage.
+	chunks  assembly // chunks has the part of the sealed lineage that has arrived so far.
+	number  uint64   // number is that of the sender's latest message. The answer repeats it.
+	heardAt int64    // heardAt is when that message arrived, on the steady clock.
+	merged  bool     // merged is true if the holder has the copy, but has not told the sender yet.
 }
 
 // arrivalTimeout is how long a holder keeps the chunks of a node that has fallen silent.
@@ -246,8 +246,8 @@ func (p *Partition) answer(a *arrival) {
 	p.sendMessage(a.from, m)
 }
 
-// answerMerged confirms merges once the replica has their result, because the senders may then lose their
-// copies. A replica that is the sender takes no updates before.
+// answerMerged confirms merges once the replica has their result, because the senders may then lose their copies. If the sender
+// is the replica, it gets the confirmation at once, because it takes no updates until then.
 func (p *Partition) answerMerged() {
 	b, waiting := &p.lease.replica, p.lease.arrivals[:0]
 	for _, a := range p.lease.arrivals {

@@ -82,7 +82,7 @@ type Outgoing struct {
 // Out collects what a step asks its caller to do, and counts what happened.
 type Out struct {
 	Messages   []Outgoing
-	Ready      []Ready
+	Ready      []Ready    // Ready has the calls that have waited, each with its route.
 	Copied     int        // counts that were copied to build a new copy
 	TakenFrom  []rpc.Node // the failed holder of each partition that was taken over
 	HandedOver int        // partitions handed over to another node

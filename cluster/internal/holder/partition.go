@@ -39,73 +39,106 @@ func (a claim) beats(b claim) bool {
 // clock that counts are decided by.
 type Partition struct {
 	// Every decision reads these, so they are close together.
-	role             role
-	retired          bool       // this node decides nothing more
-	degradeNext      bool       // no other node confirmed that this one is the holder: the next decision is degraded
-	contested        bool       // the node that this one took over from may still decide, see reviewContest
-	logged           bool       // see KeepChangeLog
-	changing         sync.Mutex // held by concurrent decisions that call change
-	confirmedAtPause uint64     // CountPauses when the role was last known to be in force, or 0
-	lostAt           int64      // when this node opened the partition without its counts, see Lost; 0 if it has them
-	peers            *Peers
-	table            *shard.Table
-	lineage          merge.Lineage // of the table
+	role role
+	// retired is true once this node is about to stop, and decides nothing more.
+	retired bool
+	// degradeNext makes the next decision degraded, because no other node has confirmed that this one is the holder.
+	degradeNext bool
+	// contested is true while the node that this one took over from may still decide. All decisions are degraded meanwhile.
+	contested bool
+	// logged is true if the partition notes its changes in unsaved, for the disk. KeepChangeLog sets it.
+	logged bool
+	// changing serializes the calls of change by decisions that run at the same time.
+	changing sync.Mutex
+	// confirmedAtPause is what CountPauses returned when the role of holder or replica was last confirmed. Once CountPauses has
+	// grown, this node must ask others before it decides or takes over. 0 means that the role is not confirmed.
+	confirmedAtPause uint64
+	// lostAt is when the partition was opened without its counts, on the deciding clock. Answers are degraded for one window
+	// from then on, see Lost. It is 0 if they need not be.
+	lostAt int64
+	peers  *Peers
+	table  *shard.Table
+	// lineage says from which holders the counts in table come, so that a merge counts no unit twice.
+	lineage merge.Lineage
 
 	id    uint32
-	clock func() int64 // returns at
+	clock func() int64 // clock reads the deciding clock.
 	room  *shard.Room
 
-	holder    rpc.Node // the last known; the new one while granting
-	epoch     uint64   // of the holder; the highest known
-	learnedAt int64    // when this node last learned who the holder is
-	received  uint64   // the highest number received from the holder
-	number    uint64   // the last number sent; it never decreases
+	holder    rpc.Node // holder is the last known holder, or zero if none is known. While this node is granting, it is the new holder.
+	epoch     uint64   // epoch is the highest epoch of the lease that this node knows. It never falls.
+	learnedAt int64    // learnedAt is when this node last learned which node is the holder, on the steady clock.
+	received  uint64   // received is the highest message number accepted from the holder. It restarts at 0 with each new holder.
+	number    uint64   // number is the last message number that this node has used. It never decreases.
 
-	lease    lease     // as the holder, and while granting
-	grant    grant     // while granting
-	recovery recovery  // while recovering
-	copy     copyState // as a copy or replica
+	lease    lease     // lease is in use while this node is the holder, or is granting or recovering.
+	grant    grant     // grant is in use only while this node is granting.
+	recovery recovery  // recovery is in use only while this node is recovering.
+	copy     copyState // copy is in use only while this node has a copy or is the replica.
 
-	ableSince int64    // when this node became able to take over; earlier failures are no evidence
-	takeover  takeover // the last one by this node
-	accepted  claim    // epoch and sender of the last grant that this node accepted
+	// ableSince is when this node last entered a role that may take over, on the steady clock. The failure of a call that was
+	// sent before then does not show that the holder is dead now.
+	ableSince int64
+	// takeover is this node's last takeover of the partition, or zero.
+	takeover takeover
+	// accepted has the epoch and sender of the last grant that this node accepted, so that it recognizes a repetition.
+	accepted claim
 
-	inquiry     inquiry
-	survey      survey
-	searching   backOff  // the surveys that the owner starts by itself, since the situation has changed
-	suggested   rpc.Node // according to the last survey, this node can probably decide
+	inquiry inquiry
+	survey  survey
+	// searching paces the surveys that the owner starts without a call. A new situation resets it.
+	searching backOff
+	// suggested is a node that can probably decide, according to a survey. It is zero if no survey has found one.
+	suggested rpc.Node
+	// suggestedAt is when the survey found that node, on the steady clock. The suggestion counts for newsLifetime.
 	suggestedAt int64
-	doubt       uint64 // number of the question to a holder that may have failed; 0: no question
-	doubting    backOff
-	unheldSince int64 // see reviewUnheld
+	// doubt is the number of the message in which this replica asks its holder whether it really has the lease. It is 0 if no
+	// such question is open. askHolder asks, and resolveDoubt handles the answer.
+	doubt uint64
+	// doubting paces the repetitions of that question.
+	doubting backOff
+	// unheldSince is when this node found that no node decides the partition, on the steady clock. It is 0 if one does, or
+	// if this node is neither the owner nor the holder.
+	unheldSince int64
 
-	usedOnce map[uint64]usedOnce // see Disposable
+	// usedOnce marks, by fingerprint, the counters that began while the node was filling up and have counted only one request.
+	// A flood leaves such counters, see Disposable. Concurrent decisions hold changing to add a mark.
+	usedOnce map[uint64]usedOnce
 
-	unsaved    unsaved
-	noting     sync.Mutex // held by a decision that the journal may need, before changing
+	unsaved unsaved
+	// noting serializes the decisions that the journal may need. A decision locks it before changing.
+	noting     sync.Mutex
 	journaling journaling
-	lineages   uint64 // begun by this node
-	calmSince  int64  // when the situation, the lineage or the place of a copy last changed
+	// lineages is the number of lineages that this node has begun for the partition. It goes into the ID of the next one.
+	lineages uint64
+	// calmSince is when the situation, the lineage or the place of a copy last changed, on the steady clock. The holder folds
+	// the lineage only foldAfter later. If it keeps a change log, it drops obsolete copies only KeepCleared later.
+	calmSince int64
 
-	local        *shard.Table          // decisions made while no holder could be reached; nil if there are none
-	localBase    map[uint64]leaky.Word // the words that it has got from table
-	localLineage merge.Lineage         // its head and its journal
-	localStream  offer                 // of these, to the holder
-	localAfter   int64                 // see DelayLocal
+	// local has the counts that this node decided while it could reach no holder. It is nil if there are none.
+	local *shard.Table
+	// localBase has the words that local has copied from table. Only the difference is this node's own.
+	localBase map[uint64]leaky.Word
+	// localLineage has the version and the journal of local.
+	localLineage merge.Lineage
+	// localStream offers local to the holder. It is zero until the offer begins.
+	localStream offer
+	// localAfter holds that offer back until the holder has read all calls sent before this time, on the steady clock.
+	localAfter int64
 
-	situation Situation // without pauses, at the last call of maintain
-	waiting   []*Call
-	reroute   bool // waiting calls may have somewhere to go now
+	situation Situation // situation is the Situation at the last call of maintain, without its pauses.
+	waiting   []*Call   // waiting has the calls that wait for a route, at most maxWaiting.
+	reroute   bool      // reroute makes endStep route the waiting calls again, because they may have somewhere to go now.
 
-	now     int64 // of the present step
-	out     Out   // of the present step
-	ticking bool  // the present step is a tick, see [Peers.NextTurn]
+	now     int64 // now is the time of the present step, on the steady clock.
+	out     Out   // out collects the output of the present step.
+	ticking bool  // ticking is true during a tick, whose batches need not queue behind other partitions, see [Peers.NextTurn].
 }
 
 // takeover is what a node remembers about a partition that it took from a failed holder.
 type takeover struct {
-	from  rpc.Node
-	until int64 // when the failed node may get the partition back
+	from  rpc.Node // from is the failed holder.
+	until int64    // until is the earliest time at which that node may get the partition back, on the steady clock.
 }
 
 // holdOff is how long a failed node must wait for its partitions.
@@ -188,8 +221,8 @@ func (p *Partition) takeOver() bool {
 	return true
 }
 
-// reviewContest stops marking decisions as degraded if the former holder's counts are not likely to arrive. A slow
-// holder decides until it learns of the takeover, and then offers its counts, see onMergeCounts.
+// reviewContest stops marking decisions as degraded if the former holder's counts are not likely to arrive. A slow holder
+// decides until it learns of the takeover, and then offers its counts. onMergeCounts ends the marking when they arrive.
 func (p *Partition) reviewContest() {
 	if !p.contested {
 		return
@@ -201,7 +234,7 @@ func (p *Partition) reviewContest() {
 	}
 }
 
-// begin starts the work of a new holder that need not ask whether it is one.
+// begin starts the work of a new holder that need not ask other nodes to confirm its lease.
 func (p *Partition) begin() {
 	p.mergeLocal()
 	p.confirmedAtPause = p.peers.CountPauses(p.now)

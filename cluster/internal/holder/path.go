@@ -10,16 +10,16 @@ import (
 // then to the node that the owner names, and after a failure once more to another node. So a
 // call is sent three times at most, or four with LastResort.
 type Path struct {
-	To     rpc.Node // the node to ask now
-	Hop    uint8    // see rpc.DecideRequest
-	Failed rpc.Node // the node that failed this call or knew no holder, if any
+	To     rpc.Node // To is the node to ask now.
+	Hop    uint8    // Hop is 0 if the path begins at the owner, which may name the holder. It becomes 1 for nodes that pass the call on.
+	Failed rpc.Node // Failed is the node that failed this call, knew no holder or was skipped. It is zero if there is none.
 
 	owner      rpc.Node
 	replica    rpc.Node
-	redirector rpc.Node // the node that named To
-	failedOver bool
-	skipped    rpc.Node // the owner, if its circuit was open
-	lastResort bool
+	redirector rpc.Node // redirector is the node that named the holder, or zero if none has.
+	failedOver bool     // failedOver is true once the call has moved on after a failure, or has skipped the owner.
+	skipped    rpc.Node // skipped is the owner if the path began without it, until it is tried after all. Otherwise it is zero.
+	lastResort bool     // lastResort is true once LastResort has moved the call on, which it does only once.
 }
 
 // Path returns the way of a call to the partition. It skips the owner if its circuit is open, or if this node
@@ -43,8 +43,8 @@ func (p *Peers) Path(partition uint32) Path {
 	return path
 }
 
-// Bypassed reports whether the replica of a partition finds this node slow. It then takes over with the first call, and
-// this node learns of that only later. So this node sends its own calls there too, or both would decide meanwhile.
+// Bypassed reports whether the replica of a partition finds this node slow. The replica then takes over with the first call,
+// and this node learns of that only later. So this node sends its own calls to the replica too, or both would decide meanwhile.
 func (p *Peers) Bypassed(partition uint32) bool {
 	complainers := p.complainers.Load()
 	if complainers == nil {

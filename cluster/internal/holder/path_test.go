@@ -59,7 +59,7 @@ func TestPathTriesOtherNodesAfterAFailure(t *testing.T) {
 				sends = append(sends, s)
 			}
 			send()
-			for _, answer := range strings.Split(c.answers, "") {
+			for answer := range strings.SplitSeq(c.answers, "") {
 				on := false
 				if answer == "-" {
 					on = p.Fail()

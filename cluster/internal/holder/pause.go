@@ -7,8 +7,8 @@ import "time"
 // is a stall so long that a peer may have taken over its partitions.
 
 const (
-	timerSlack = 15 * time.Millisecond // a tick that is later shows a stall of this node
-	catchUp    = time.Second / 2       // in which a node reads what has arrived during a pause
+	timerSlack = 15 * time.Millisecond // timerSlack is how late a tick may be. A later one shows a stall of this node.
+	catchUp    = time.Second / 2       // catchUp is the time in which a node reads what has arrived during a pause.
 )
 
 // pause is a time in which this node did not tick.

@@ -38,10 +38,10 @@ func (m Member) mayHold() bool { return m.State == Active || m.State == Leaving 
 
 // Placement is the part of a view that the protocol needs. It is immutable.
 type Placement struct {
-	Others   []Member   // all members except this node
-	Owners   []rpc.Node // by partition; zero if no member is active
-	Replicas []rpc.Node // by partition; zero if there is none. With zones it need not be the next owner
-	Leaving  bool       // this node leaves
+	Others   []Member   // Others has all members except this node.
+	Owners   []rpc.Node // Owners has the owner of each partition. An entry is zero if no member is active.
+	Replicas []rpc.Node // Replicas has the replica of each partition, or zero if it has none. With zones, that need not be the next owner.
+	Leaving  bool       // Leaving is true if this node is leaving the cluster.
 
 	SameZone []rpc.Node // the other members in this node's availability zone
 }
@@ -84,8 +84,8 @@ func (p *Placement) preferOtherZones(nodes []rpc.Node) []rpc.Node {
 type Peers struct {
 	Detector
 	flows    flows
-	copying  pace
-	journals turns
+	copying  pace  // copying limits how many words a second this node sends to build copies.
+	journals turns // journals makes the partitions take turns at sending their journals.
 }
 
 // NewPeers returns the Peers of a node that knows no other node yet. Each partition gets 0 or 1

@@ -12,9 +12,9 @@ const recoveryTimeout = time.Second
 // recovery is what a node keeps while it collects the remaining copies of a partition whose
 // holder and replica are lost.
 type recovery struct {
-	awaited   map[rpc.Node]bool // nodes that have not sent their whole copy
-	startedAt int64
-	asking    backOff
+	awaited   map[rpc.Node]bool // awaited has the nodes that have not sent their whole copy yet.
+	startedAt int64             // startedAt is when the recovery began, on the steady clock.
+	asking    backOff           // asking paces the requests for the copies.
 }
 
 // recoverFrom asks all nodes that have a copy to send it.

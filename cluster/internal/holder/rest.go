@@ -10,27 +10,27 @@ import "time"
 // answered. From then on it is silent only once a heartbeat to it has gone unanswered for that long.
 
 const (
-	restAfter = time.Second            // without a request or any trouble
-	restBeat  = 500 * time.Millisecond // between two heartbeats of a resting node
+	restAfter = time.Second            // restAfter is the time without a request or any trouble after which a node may rest.
+	restBeat  = 500 * time.Millisecond // restBeat is the time between two heartbeats of a resting node.
 )
 
 // activity is what a heartbeat says about its sender.
 type activity uint64
 
 const (
-	working    activity = iota
-	idle                // it would rest if all others were idle
-	resting             // it may leave out heartbeats until it says otherwise
-	overloaded          // see late.go
+	working    activity = iota // working means that the sender has had a request or trouble within restAfter.
+	idle                       // idle means that the sender would rest if all others were idle.
+	resting                    // resting means that the sender may leave out heartbeats until it says otherwise.
+	overloaded                 // overloaded means that calls wait long at the sender, so longer time limits apply to it.
 )
 
 // rest is the detector's state of rest. Detector.mu protects it.
 type rest struct {
-	activeAt  int64    // when this node last had a reason not to rest
-	active    bool     // it has had one since the last beat
-	said      activity // in its last heartbeats
-	saidAt    int64
-	saidSince int64 // when it first said so
+	activeAt  int64    // activeAt is when this node last had a reason not to rest, on the steady clock.
+	active    bool     // active is true if this node has had such a reason since the last beat.
+	said      activity // said is the activity that this node's last heartbeats announced.
+	saidAt    int64    // saidAt is when those heartbeats were sent.
+	saidSince int64    // saidSince is when the heartbeats began to announce that activity.
 }
 
 // TickIdle is Tick for a node that has had no request since the last beat. It reports whether it has left the

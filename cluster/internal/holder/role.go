@@ -82,6 +82,7 @@ func (p *Partition) become(next role) {
 func (p *Partition) becomeHolder(epoch uint64) {
 	p.become(roleHolder)
 	p.resetLease(epoch)
+	p.table.ExpectWaiters(p.clock())
 }
 
 // resetLease begins a lease without copies, and ends all questions about the previous one.

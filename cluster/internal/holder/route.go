@@ -34,14 +34,14 @@ const (
 // Call is a call for one partition, from a client or another node. It belongs to the partition
 // while it waits.
 type Call struct {
-	Hop    uint8    // see rpc.DecideRequest
-	Failed rpc.Node // the node that failed to answer it, if any
-	Tag    any      // for the user of this package
+	Hop    uint8    // Hop is the hop of the rpc.DecideRequest. From 1 on, this node passes the call on instead of naming the holder.
+	Failed rpc.Node // Failed is the node that failed to answer the call, or zero if none has.
+	Tag    any      // Tag belongs to the user of this package, which finds its own state by it when the call has waited.
 
-	tried  bool  // this node has asked Failed too
-	sentAt int64 // when it did; 0 if it could not connect
-	until  int64 // when it has waited long enough
-	waited bool
+	tried  bool  // tried is true if this node has itself asked Failed in vain.
+	sentAt int64 // sentAt is when this node asked Failed, on the steady clock. It is 0 if this node could not connect.
+	until  int64 // until is when the call stops waiting, on the steady clock.
+	waited bool  // waited is true once the call has waited. It may wait again only after RecordFailure.
 }
 
 // RecordFailure notes that this node could not get an answer from the other one either. sentAt

@@ -4,19 +4,19 @@ import "time"
 
 // Status describes this node's part in a partition.
 type Status struct {
-	Holds        bool          // this node has the lease, even if it must confirm that before it decides
-	Empty        bool          // this node has no data of it
-	Replica      bool          // this node is the replica, and has no other data of it
-	Moving       bool          // a copy is being built, or the partition is being handed over
-	Unmerged     bool          // this node is sending the holder counts that it lacks
-	ReplicaLags  bool          // this node has the lease, and the replica lacks changes
-	Unreplicated bool          // this node has the lease, and there is no replica
-	Lag          time.Duration // age of the oldest change that the replica lacks, or 0
-	Unheld       time.Duration // for which this node has looked in vain for a holder, or 0
-	Admitted     int64         // units admitted that the replica may not know of
-	LostAt       int64         // since when it lacks counts, if this node has the lease; or 0
-	LostUntil    int64         // when those will have expired
-	Inherited    int           // words that its lineage keeps besides those of the table
+	Holds        bool          // Holds is true if this node is the holder, even if it must confirm that before it decides.
+	Empty        bool          // Empty is true if this node has no data of the partition.
+	Replica      bool          // Replica is true if this node is the replica, and has no other data of the partition.
+	Moving       bool          // Moving is true while a copy is being built or offered, or the lease is being granted.
+	Unmerged     bool          // Unmerged is true while this node is sending the holder counts that the holder lacks.
+	ReplicaLags  bool          // ReplicaLags is true if this node is the holder, and the replica lacks changes.
+	Unreplicated bool          // Unreplicated is true if this node is the holder, and has no replica.
+	Lag          time.Duration // Lag is the age of the oldest change that the replica lacks, or 0.
+	Unheld       time.Duration // Unheld is how long this node has looked in vain for a holder, or 0.
+	Admitted     int64         // Admitted is the number of admitted units that the replica may not know of.
+	LostAt       int64         // LostAt is when this holder's partition was opened without its counts, on the deciding clock, or 0.
+	LostUntil    int64         // LostUntil is when the lost counts will have expired. It is at most LostAt if the loss is dismissed.
+	Inherited    int           // Inherited is the number of words that the lineage keeps besides those of the table.
 }
 
 // Status returns the present status.

@@ -20,39 +20,42 @@ const (
 // stream sends the changes of a table to another node, in numbered batches, one at a time. A
 // batch has the present state of every count that changed since it was last acknowledged. So
 // lost, late and duplicate batches do no harm: the receiver ignores numbers that do not
-// increase.
+// increase. All times of a stream are on the steady clock.
 type stream struct {
-	to       rpc.Node
-	dirty    changes
-	inFlight uint64        // number of the unacknowledged batch, 0 if there is none
-	sentAt   int64         // when it was sent
-	timeout  time.Duration // until it is repeated
-	begun    bool          // a batch was acknowledged
+	to       rpc.Node      // to is the receiver. It is zero if the stream does not exist.
+	dirty    changes       // dirty has the counts whose present state the receiver has not acknowledged.
+	inFlight uint64        // inFlight is the number of the unacknowledged batch, or 0 if there is none.
+	sentAt   int64         // sentAt is when the latest batch was sent.
+	timeout  time.Duration // timeout is how long after sentAt an unacknowledged batch is overdue.
+	begun    bool          // begun is true once the receiver has acknowledged a batch, or if it had the copy from the start.
 
-	share   share // of the batch in flight
-	due     bool  // the changes of a beat have not all left
-	dueAt   int64 // when that beat was
-	turnEnd int64 // see longestTurn
+	share   share // share is the place of the batch in flight in the peer's window.
+	due     bool  // due is true while the changes of a beat have not all left. The rest does not wait for the next beat.
+	dueAt   int64 // dueAt is when the stream last became due.
+	turnEnd int64 // turnEnd is the time until which the batches of a stale stream go to the head of the line.
 
-	makesReplica bool   // the batch in flight makes its receiver the replica
-	completing   bool   // such a batch was sent to a future replica, which may have it
-	revocation   uint64 // number of the message that revokes the replica at this end, 0 if there is none
-	revoked      bool   // the replica has confirmed that
-	revoking     backOff
+	makesReplica bool    // makesReplica is true if the batch in flight makes its receiver the replica.
+	completing   bool    // completing is true once such a batch has been sent, so the receiver may be the replica already.
+	revocation   uint64  // revocation is the number of the latest message that revokes the receiver as the replica, or 0 if none was sent.
+	revoked      bool    // revoked is true once the receiver has confirmed the revocation.
+	revoking     backOff // revoking paces the repetitions of the revocation.
 
-	changedAt    int64  // when the oldest unacknowledged change was made, 0 if there is none
-	admitted     int64  // units admitted in unacknowledged changes
-	carried      int64  // how many of them the present round has, see changes
-	roundAt      int64  // when that round began
-	carriesAll   bool   // the batch in flight has every dirty count
-	acknowledged uint64 // number of the last such batch that was acknowledged
+	changedAt    int64  // changedAt is when the oldest unacknowledged change was made, or 0 if there is none.
+	admitted     int64  // admitted is the number of units in unacknowledged changes.
+	carried      int64  // carried is the part of admitted that the present round of dirty covers.
+	roundAt      int64  // roundAt is when that round began.
+	carriesAll   bool   // carriesAll is true if the latest batch has all that the receiver lacked when it left.
+	acknowledged uint64 // acknowledged is the number of the last acknowledged batch with carriesAll.
 
-	timed   uint64        // a batch whose answer shows how long the receiver takes
-	timedAt int64         // when it was sent
-	trip    time.Duration // what the last answer has shown
+	// timed is the number of a batch whose answer shows how long the receiver takes, even if the batch is repeated meanwhile.
+	timed uint64
+	// timedAt is when that batch was sent.
+	timedAt int64
+	// trip is the latest measured round trip, at most half of longestWait.
+	trip time.Duration
 
-	stale  bool          // the receiver is a copy that lacks the present lineage
-	chunks lineageChunks // of the lineage
+	stale  bool          // stale is true if the receiver is a copy that lacks the present lineage.
+	chunks lineageChunks // chunks is the lineage on its way to the receiver.
 }
 
 func newStream(to rpc.Node) stream {

@@ -20,25 +20,36 @@ const (
 // survey asks all nodes that may have a partition about it, to find its holder. A node looks at the answers so far
 // after each [Detector.RelayTimeout]. If they lead nowhere, the survey keeps them and goes on, but its calls do not wait.
 type survey struct {
-	number     uint64 // 0 if none is under way
-	pauses     uint64 // of this node, when it began
-	known      claim  // the claim of the known holder when it began
-	startedAt  int64
-	reviewedAt int64 // when this node last looked at the answers
-	endedAt    int64 // of the last survey
-	asking     backOff
-	awaited    map[rpc.Node]bool
-	found      map[rpc.Node]finding
-	noRoute    bool // a node named a holder that this node cannot send to yet
-	mayOpen    bool // this node began it as the owner, and has not given way to another one, see onAskStatus
+	// number identifies the survey, and the answers repeat it. It is 0 if no survey is under way.
+	number uint64
+	// pauses is this node's count of pauses when the survey began.
+	pauses uint64
+	// known is the claim of the known holder when the survey began.
+	known claim
+	// startedAt is when the survey began, on the steady clock.
+	startedAt int64
+	// reviewedAt is when this node last looked at the answers.
+	reviewedAt int64
+	// endedAt is when the last survey ended. It is 0 before the first one, and while one is under way.
+	endedAt int64
+	// asking paces the repetitions of the question.
+	asking backOff
+	// awaited has the nodes that have not answered yet.
+	awaited map[rpc.Node]bool
+	// found has the answers of the other nodes.
+	found map[rpc.Node]finding
+	// noRoute is true if an answer has named a holder that this node cannot send to yet.
+	noRoute bool
+	// mayOpen is true if this node began the survey as the one to open the partition, and has not given way to a rival in onAskStatus.
+	mayOpen bool
 }
 
 // finding is the answer of one node to a survey.
 type finding struct {
-	role     role
-	epoch    uint64
-	holder   rpc.Node
-	replaced bool // the holder has started again since
+	role     role     // role is that of the answering node.
+	epoch    uint64   // epoch is the highest epoch that the answering node knows.
+	holder   rpc.Node // holder is the holder that the answering node knows, or zero.
+	replaced bool     // replaced is true if that holder has started again since.
 }
 
 // search lets the owner look for the holder while no call needs it. Each node owns many partitions, and every view
@@ -151,8 +162,9 @@ func (p *Partition) askStatusOf(n rpc.Node, s *survey) {
 	p.sendMessage(n, m)
 }
 
-// onAskStatus also tells whether the cluster has lost members, so that a node that finds no copy knows whether
-// counts are lost. Then the stamp has the time of that, and as its number how long the counts would last.
+// onAskStatus answers a survey. The answer also tells whether the cluster has lost members, so that a node that finds no copy
+// knows whether counts are lost. If so, the stamp's Clock is the time of that loss, and its Number is how long the counts would
+// last.
 //
 // While views differ, two owners may ask each other. Both would open the partition, each on an answer that the other
 // has outdated. So the one with the higher name answers only after its survey, and the other gives way.
@@ -207,11 +219,11 @@ func (p *Partition) onStatusReply(from rpc.Node, m *rpc.Message) {
 
 // findings sums up the answers to a survey.
 type findings struct {
-	holder  claim // the best one
-	replica claim // the best one
-	latest  claim // to the partition, by any node's knowledge
-	copies  bool  // there are copies that must not take over
-	granted bool  // a node is granting the lease to this one
+	holder  claim // holder is the best claim among the nodes with a lease, or zero.
+	replica claim // replica has the node and epoch of the best replica, or is zero.
+	latest  claim // latest is the best claim that any node knows. Its node is zero if that has restarted, or only the epoch is known.
+	copies  bool  // copies is true if some node has a copy that must not take over.
+	granted bool  // granted is true if a node is granting the lease to this one.
 }
 
 func (s *survey) sumUp(self rpc.Node, epoch uint64) *findings {
@@ -315,7 +327,7 @@ func (p *Partition) isOutdated(s *survey, latest claim) bool {
 	return answered && latest.epoch > max(own.epoch, p.epoch)
 }
 
-// shouldOpen reports whether it is for this node to open the partition if no node has it.
+// shouldOpen reports whether this node is the one to open the partition if no node has it.
 func (p *Partition) shouldOpen() bool { return p.isOwner() || p.leavesLast() }
 
 // leavesLast reports whether this node leaves a cluster in which no other can hold partitions.

@@ -18,8 +18,8 @@ type ticket struct{ fingerprint, number uint64 }
 // uncopied has tickets whose slots were taken since words last went to a copy or the disk.
 type uncopied []ticket
 
-// note notes an action that has changed words, if it was the take of a slot. A repeated take changes none, unless its
-// count can block.
+// note remembers the ticket of an action that has changed words, if that action took a slot. A repeated take changes no words,
+// unless its count has a penalty.
 func (u *uncopied) note(action leaky.Action, check *leaky.Check) {
 	if !action.Takes() || check.Penalty != nil || !check.Rule.Traits().Tickets {
 		return
@@ -39,5 +39,5 @@ func (u *uncopied) release(action leaky.Action, check *leaky.Check) bool {
 	return true
 }
 
-// copied must be called whenever words go to a copy or the disk.
+// copied forgets all tickets. It must be called whenever words go to a copy or the disk.
 func (u *uncopied) copied() { *u = (*u)[:0] }

@@ -10,16 +10,16 @@ import (
 	"weir/shard"
 )
 
-// unsaved is what the disk lacks. It need not have a rise of a word that soon expires. It must have all counts,
-// or they would not fit their version, and every lowered word, or an older one would return.
+// unsaved is what the disk lacks. The disk need not have the rise of a word that soon expires. It must have all counts, or they
+// would not fit their version, and every lowered word, or an older one would return.
 //
 // While there is a replica, takes and charges mark nothing here, which would cost each of them a cache miss. Their
 // counts are marked when they leave the replica's stream.
 type unsaved struct {
-	marks
-	revised   bool  // the lineage
-	replaces  bool  // everything
-	clearedAt int64 // when this node deleted the copy that the disk has, or 0
+	marks           // marks has the fingerprints of the words that the disk lacks.
+	revised   bool  // revised is true if the disk lacks the present lineage.
+	replaces  bool  // replaces is true if the disk must get the whole partition in place of what it has.
+	clearedAt int64 // clearedAt is when this node deleted the copy that the disk has, on the deciding clock, or 0.
 }
 
 // KeepCleared is how long an obsolete copy stays in memory, and then on the disk. The nodes with the newer copies
@@ -80,7 +80,7 @@ func (p *Partition) replaceReplica(s stream) {
 	p.lease.replica = s
 }
 
-// bound keeps the list from growing for ever while the disk hangs.
+// bound keeps the marks from growing for ever while the disk hangs. If there are too many, the disk gets the whole partition instead.
 func (u *unsaved) bound(t *shard.Table) {
 	if len(u.list) > 4*t.Len()+batchWords {
 		*u = unsaved{replaces: true}

@@ -9,8 +9,8 @@ import (
 )
 
 // A copy must always have a lineage that fits its words, or a merge would count units twice or not at all. So
-// after a revision of the lineage, a copy sets the batches aside until it has the new lineage and all changed
-// words. Then it stores them in one step.
+// after a revision of the lineage, a copy stages the batches until it has the new lineage and all changed words. Then it stores
+// them in one step.
 
 // fullBatch is the bytes of the largest batch.
 const fullBatch = rpc.MaxChunk + rpc.MaxWords*wordBytes
@@ -46,8 +46,8 @@ func (p *Partition) nextUpdate(s *stream, kind rpc.MessageKind, bytes int) rpc.M
 // tinyCopy is the number of words that the first batch of a copy may have.
 const tinyCopy = 4
 
-// firstUpdate returns the first batch of a new copy. That tells a former holder to step down, so it must not wait. And
-// a node that has a copy to offer ignores it. So it is empty, unless the partition is tiny.
+// firstUpdate returns the first batch of a new copy. That batch tells a former holder to step down, so it must not wait. A node
+// that has a copy to offer ignores it. So the batch is empty, unless the partition is tiny.
 func (p *Partition) firstUpdate(s *stream) rpc.Message {
 	if s.dirty.countUpTo(tinyCopy+1)+p.lineage.Words()+p.lineage.Journal.Entries() <= tinyCopy {
 		return p.nextUpdate(s, update, minWindow)
@@ -128,7 +128,8 @@ func (p *Partition) lacksMerge(h *merge.Lineage) bool {
 	return slices.ContainsFunc(versions, func(v merge.Version) bool { return !p.lineage.Covers(v) })
 }
 
-// storeBatch stores the words of an update. They are new keys only for a replica, and not if they result from a merge.
+// storeBatch stores the words of an update. They count as an inflow of new keys only at a replica, and only if they do not
+// result from a merge.
 func (p *Partition) storeBatch(words []rpc.Word, merged bool) {
 	if p.role == roleReplica && !merged {
 		p.storeWords(words)

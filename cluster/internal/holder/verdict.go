@@ -25,9 +25,9 @@ import (
 type verdict struct {
 	peer          peerState
 	self          selfState
-	silent        bool // no frame has arrived from the peer for too long, on any connection
-	peerComplains bool // the peer finds this node slow
-	leaving       bool // this node leaves the cluster
+	silent        bool // silent is true if no frame has arrived from the peer for too long, on any connection.
+	peerComplains bool // peerComplains is true if the peer finds this node slow.
+	leaving       bool // leaving is true if this node is leaving the cluster.
 }
 
 // opensCircuit reports whether calls go to the peer's replicas first, as they also do if it is silent.
@@ -128,8 +128,8 @@ func (d *Detector) deaf(now int64, c *contact) bool {
 	return c.unanswered != 0 && now-c.unanswered >= int64(d.calm.Deaf)
 }
 
-// reviewComplaints notes the members that may take over from this node, because they complain and it does not.
-// [Peers.Bypassed] reads them. The caller must hold mu.
+// reviewComplaints notes the members that may take over from this node, because they find it slow, and it does not find them
+// slow. [Peers.Bypassed] reads them. The caller must hold mu.
 func (d *Detector) reviewComplaints(now int64) {
 	var complainers []rpc.Node
 	for _, m := range d.members {

@@ -3,15 +3,15 @@ package holder
 import "time"
 
 const (
-	minWindow = 2 << 10       // bytes; at 5 Mbit/s they take 3 ms
-	maxWindow = 1 << 20       // half of what package rpc queues
-	drained   = 256           // a near peer's window while it drains; more would be a queue of its own on a narrow link
-	fairStep  = minWindow / 4 // added to each result, so that windows that share a link become equal
+	minWindow = 2 << 10       // minWindow is the smallest regular window in bytes. At 5 Mbit/s they take 3 ms.
+	maxWindow = 1 << 20       // maxWindow is half of what package rpc queues.
+	drained   = 256           // drained is a near peer's window while its queue drains. More would be a queue of its own on a narrow link.
+	fairStep  = minWindow / 4 // fairStep is added to each result, so that windows that share a link become equal.
 
-	estimateLasts = 2 * Beat               // at least, because changes leave in bursts
-	baseLasts     = 500 * time.Millisecond // on average
-	baseStep      = 5 * time.Millisecond
-	nearBase      = 20 * time.Millisecond
+	estimateLasts = 2 * Beat               // estimateLasts is the shortest period of estimates, because changes leave in bursts.
+	baseLasts     = 500 * time.Millisecond // baseLasts is how long a short base lasts on average without confirmation.
+	baseStep      = 5 * time.Millisecond   // baseStep is how far one answer may raise the base beyond doubling it.
+	nearBase      = 20 * time.Millisecond  // nearBase is the base below which a peer counts as near.
 )
 
 // sendWindow estimates how many bytes may be on their way to a peer: enough to keep the link busy, but so few that
@@ -27,21 +27,26 @@ const (
 //	delivery rate  a sample's load divided by the time that it took; period.carried comes from the average rate
 //	max filter     size takes the best result of this period and the one before
 type sendWindow struct {
+	// this and before have the estimates of the current period and of the previous one.
 	this, before period
-	periodEnd    int64 // without answers the window thus shrinks, because the link may have changed
-	madeLate     bool  // the last answer was late, which the base does not explain
-	answeredAt   int64
+	// periodEnd is when the current period ends, on the steady clock. Periods also end without answers, and the window then
+	// shrinks, because the link may have changed.
+	periodEnd int64
+	// madeLate is true if the last answer was late by more than the base explains.
+	madeLate bool
+	// answeredAt is when the last answer arrived.
+	answeredAt int64
 
-	least  time.Duration // the shortest round trip ever
-	base   time.Duration // the round trip without batches of this window
-	baseAt int64         // when an answer last confirmed it
-	queue  time.Duration // what this window added to the last round trip, as far as that is known
+	least  time.Duration // least is the shortest round trip ever measured.
+	base   time.Duration // base is the round trip without batches of this window.
+	baseAt int64         // baseAt is when an answer last confirmed base. It is 0 before the first answer.
+	queue  time.Duration // queue is what this window added to the last round trip, or 0 if that is unknown.
 }
 
 // period holds the estimates from the answers of a few round trips.
 type period struct {
-	best    int // the largest result
-	carried int // the bytes that the link carries before an answer is late, at the average rate of the period
+	best    int // best is the largest window, in bytes, that an answer of the period has suggested.
+	carried int // carried is how many bytes the link carries before an answer is late, at the average rate of the period.
 }
 
 // size returns the window in bytes. Current changes may fill it twice, unless that has just made an answer late:
@@ -64,9 +69,9 @@ func (w *sendWindow) size(now int64, p priority) int {
 	return min(max(size, minWindow), maxWindow)
 }
 
-// doubtsBase reports whether answers have long been slow. Either the link is full, or the peer has become more distant
-// or busy, which no smaller window cures. To tell which, the window lets the queue drain, as BBR does.
-// The windows of a node begin to drain at the same time, or each would measure the queue of the others.
+// doubtsBase reports whether the base must be measured again, because answers have long been slow. Either the link is full, or
+// the peer has become more distant or busy, which no smaller window cures. To tell which, the window lets the queue drain, as
+// BBR does. The windows of a node begin to drain at the same time, or each would measure the queue of the others.
 func (w *sendWindow) doubtsBase(now int64) bool {
 	expiry := time.Duration(w.baseAt) + max(baseLasts/2, 8*w.base)
 	return time.Duration(now).Truncate(baseLasts) > expiry
@@ -93,12 +98,12 @@ func (w *sendWindow) advance(now int64) {
 
 // sample is what one answer shows.
 type sample struct {
-	trip time.Duration // of the batch
-	load int           // the bytes that were under way when it left, its own included
-	took time.Duration // until these were acknowledged, since the answer before them
+	trip time.Duration // trip is the round trip of the batch.
+	load int           // load is the number of bytes that were under way when the batch left, including its own.
+	took time.Duration // took is how long the link needed for load, counted from the flow's quietSince when the batch left.
 
-	freed  int           // the bytes that no earlier answer has acknowledged
-	shared time.Duration // of trip, what the other windows of the node may have caused
+	freed  int           // freed is the number of bytes that no earlier answer has acknowledged.
+	shared time.Duration // shared is the part of trip that the node's other windows may have caused.
 }
 
 // measure learns from an answer. late is the round trip at which heartbeats are late.

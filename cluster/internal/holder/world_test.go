@@ -3,6 +3,7 @@ package holder
 import (
 	"container/heap"
 	"fmt"
+	"maps"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -221,9 +222,7 @@ func (w *world) start(name string) *node {
 	}
 	for _, other := range w.nodes {
 		if other.up && !other.paused && other.started && !other.leaving && (!w.split || other.side == 0) {
-			for k, v := range other.known {
-				n.known[k] = v
-			}
+			maps.Copy(n.known, other.known)
 			break
 		}
 	}

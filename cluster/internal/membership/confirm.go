@@ -33,9 +33,9 @@ func Confirm(m Members, exchange func(*Witness) error) (unconfirmed []string) {
 	return unconfirmed
 }
 
-// Witness is a member whose answers are needed.
+// Witness is a member whose answers [Confirm] needs. Unlike a Peer, it follows the member to a new connection.
 type Witness struct {
-	Peer    Peer // the latest connection to it
+	Peer    Peer // Peer is the latest connection to the member.
 	members Members
 }
 

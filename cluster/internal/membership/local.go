@@ -13,11 +13,11 @@ import (
 // Local describes this node. Its fields never change.
 type Local struct {
 	Self   rpc.Node
-	Origin snapshot.Origin // identifies the cluster in files
-	Clock  func() int64    // the deciding clock, which words refer to
+	Origin snapshot.Origin // Origin identifies the cluster in files.
+	Clock  func() int64    // Clock reads the deciding clock, which words refer to.
 	Wall   func() time.Time
 	Blocks *blocks.Set
-	Closed <-chan struct{} // closed with the cluster
+	Closed <-chan struct{} // Closed is closed when the cluster closes.
 }
 
 // SavingClock reads the deciding clock first, so that time between the readings makes counts fuller, not emptier.
@@ -26,7 +26,7 @@ func (l Local) SavingClock() snapshot.Clock {
 	return snapshot.Clock{Deciding: at, Wall: l.Wall().UnixNano()}
 }
 
-// LoadingClock reads the wall clock first, for the same reason.
+// LoadingClock reads the wall clock first, so that time between the readings makes loaded counts fuller, not emptier.
 func (l Local) LoadingClock() snapshot.Clock {
 	wall := l.Wall().UnixNano()
 	return snapshot.Clock{Deciding: l.Clock(), Wall: wall}

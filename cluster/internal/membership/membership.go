@@ -13,9 +13,9 @@ import (
 
 // Members is the other members of the cluster.
 type Members interface {
-	// Peers returns all of them in a new slice, sorted by name. It includes those that have failed.
+	// Peers returns all other members in a new slice, sorted by name. It includes those that have failed.
 	Peers() []Peer
-	// AwaitGreetings waits a moment for the handshakes of new ones.
+	// AwaitGreetings waits a moment for the handshakes of new members.
 	AwaitGreetings(ctx context.Context)
 	query.Server
 }
@@ -23,9 +23,12 @@ type Members interface {
 // Peer is the connection to one run of a member. Peers can be compared.
 type Peer interface {
 	Node() rpc.Node
-	Failed() bool  // according to gossip, which may be wrong
-	Silent() bool  // according to heartbeats
-	Greeted() bool // a handshake has ended
+	// Failed reports whether gossip lists the member as failed. Gossip may be wrong.
+	Failed() bool
+	// Silent reports whether no frame has arrived from the member lately.
+	Silent() bool
+	// Greeted reports whether a handshake with the member has ended.
+	Greeted() bool
 	Query(ctx context.Context, subject, text string) (string, error)
 	QueryWithin(ctx context.Context, within time.Duration, subject, text string) (string, error)
 }

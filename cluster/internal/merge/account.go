@@ -6,13 +6,17 @@ import (
 	"weir/leaky"
 )
 
-// account has the entries of one counter.
+// account is a journal's log of one counter. Its times are on the deciding clock.
 type account struct {
 	counter
-	entries []entry // in the order of their times. Only the first can be a reset
-	cells   []cell  // what the table had at the instant at
-	at      int64   // 0 until the account has seen the table
-	until   int64   // when all its units will have returned
+	// entries has the changes in the order of their times. Only the first can be a reset.
+	entries []entry
+	// cells has the units that the table had at the instant at. catchUp finds missed changes by comparing with them.
+	cells []cell
+	// at is the time of the latest entry, fork or merge. No new entry is earlier. It is 0 until the account has seen the table.
+	at int64
+	// until is when all units of the counter will have returned. The account can be dropped then.
+	until int64
 }
 
 type cell struct {
@@ -23,9 +27,9 @@ type cell struct {
 // entry is a change of a cell by one lineage.
 type entry struct {
 	Version
-	at      int64
-	units   int64 // that were asked for
-	applied int64 // to the share of the lineage
+	at      int64 // at is when the change happened, on the deciding clock.
+	units   int64 // units is the number of units that were asked for.
+	applied int64 // applied is by how many units the lineage's share has really changed. It is negative for a fall.
 	cell    int
 	kind    entryKind
 }
@@ -33,12 +37,12 @@ type entry struct {
 type entryKind uint8
 
 const (
-	taken    entryKind = iota
-	refunded           // from its cell, and then from older ones
-	reset              // its cell and all older ones
-	vanished           // from its cell alone, at an unknown time up to that of the entry
-	removed            // from an older cell, by the refund or reset before it
-	settled            // by a merge, to make the sum of the shares equal the result of a replay
+	taken    entryKind = iota // taken adds units to its cell.
+	refunded                  // refunded takes units from its cell, and then from older ones.
+	reset                     // reset empties its cell and all older ones.
+	vanished                  // vanished takes units from its cell alone, at an unknown time up to that of the entry.
+	removed                   // removed notes what the refund or reset before it has taken from an older cell.
+	settled                   // settled is made by a merge, so that the sum of the shares equals the result of a replay.
 	entryKinds
 )
 
@@ -126,7 +130,7 @@ func (a *account) dropReturned(present int) {
 	}
 	returned := func(number int) bool {
 		age := ageOf(number, present)
-		return reach <= age && age < cellNumbers-reach
+		return reach <= age && age < leaky.CellNumbers-reach
 	}
 	a.entries = slices.DeleteFunc(a.entries, func(e entry) bool { return returned(e.cell) })
 	a.cells = slices.DeleteFunc(a.cells, func(c cell) bool { return returned(c.number) })

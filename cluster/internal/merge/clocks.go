@@ -17,7 +17,7 @@ import (
 // An ID has the time at which its lineage began, by the clock of its node. If that is ahead, the lineage seems to lie
 // beyond the horizon of counts that include it. [Lineage.Expose] makes the merge ignore such times.
 
-// Age returns the time since the oldest of its lineages began, or 0 if that is unknown.
+// Age returns the time since the oldest lineage in h began, or 0 if that is unknown.
 func (h *Lineage) Age(now int64) time.Duration {
 	if h.Begun == 0 {
 		return 0
@@ -53,7 +53,7 @@ func (h *Lineage) CorrectClocks(t *shard.Table, other *Lineage, now int64, chang
 	return revised
 }
 
-// reviveTable gives the table the words that it has lost by ageing that much more than the other copy.
+// reviveTable gives the table back the words that it has lost by ageing more than the other copy. by is the difference in age.
 func (h *Lineage) reviveTable(t *shard.Table, other *Lineage, by, now int64, changed func(fingerprint uint64)) (revised bool) {
 	h.Prune(t, now)
 	aged := h.Seal(t, nil, now).Parts

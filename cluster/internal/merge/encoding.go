@@ -125,7 +125,7 @@ func DecodeMembers(b []byte) (members []uint32, rest []byte, err error) {
 // decoder reads from memory. After an error it reads only zeros.
 type decoder struct {
 	rest  []byte
-	shift int64 // for instants
+	shift int64 // shift is added to each instant, to convert it to this node's clock.
 	err   error
 }
 

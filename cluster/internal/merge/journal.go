@@ -29,18 +29,18 @@ import (
 //
 // It may lack any change: [account.catchUp] finds the difference to the table, and times it in the customer's favor.
 type Journal struct {
-	Since   int64    // when the head's lineage began; 0 if that is unknown
-	Until   int64    // when it closes at the latest; 0 if it is closed
-	Members []uint32 // it stays open until these are back, see [Origin]
+	Since   int64    // Since is when the head's lineage began, on the deciding clock. It is 0 if that is unknown.
+	Until   int64    // Until is when the journal closes at the latest. It is 0 if the journal is closed.
+	Members []uint32 // Members has the name hashes of the nodes for whose return the journal stays open.
 
-	accounts map[uint64]*account // by the fingerprint of the count
+	accounts map[uint64]*account // accounts has the log of each counter, by the counter's fingerprint.
 }
 
-// Bounds on the accounts of a journal. What matters less leaves room for what matters more.
+// These constants bound the accounts of a journal. Less important accounts get a lower bound, which leaves room for the others.
 const (
-	maxAccounts   = 1024 // for corrections of counts that last an hour or more
-	minorAccounts = 256  // for takes, and for corrections of other counts
-	calmAccounts  = 16   // for the latter while the journal is closed; some programs reset a count with every login
+	maxAccounts   = 1024 // maxAccounts applies to corrections of counts that last an hour or more.
+	minorAccounts = 256  // minorAccounts applies to takes, and to corrections of other counts.
+	calmAccounts  = 16   // calmAccounts replaces minorAccounts while the journal is closed. Some programs reset a count with every login.
 )
 
 // IsOpen reports whether the journal takes all changes.
@@ -128,14 +128,14 @@ func (h *Lineage) CloseJournal() {
 	}
 }
 
-// Change is a counter just before an action, see [Lineage.Before].
+// Change is the state of a counter just before an action. [Before] returns it.
 type Change struct {
 	counter
-	present int          // the number of the present cell
-	units   [reach]int64 // by the age of the cell
-	lapsed  bool         // it has a count whose span has ended
-	until   int64
-	lasting bool
+	present int          // present is the number of the cell that a take would change.
+	units   [reach]int64 // units has the units of each cell, by the cell's age. Index 0 is the present cell.
+	lapsed  bool         // lapsed is true if the table still has the count of a span that has ended.
+	until   int64        // until is when units that are taken now will have returned, on the deciding clock.
+	lasting bool         // lasting is true if the window is an hour or more. Its corrections then get more room in the journal.
 }
 
 // Before reads the counter of a check whose kind counts. Apply the action then, and pass the result to [Journal.Note].
@@ -224,7 +224,8 @@ func (j *Journal) isFlooded(head uint64) bool {
 	return n > calmAccounts
 }
 
-// Ignore says that the counter has changed since its last entry only by units of other lineages.
+// Ignore tells the journal that the counter has changed since its last entry only by units of other lineages. catchUp then does
+// not enter the difference.
 func (j *Journal) Ignore(c *Change) {
 	if a := j.accounts[c.fingerprint]; a != nil {
 		a.cells = nil

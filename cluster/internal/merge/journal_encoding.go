@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"maps"
 	"slices"
+
+	"weir/leaky"
 )
 
 // A journal is encoded like a lineage. Applied units are signed varints.
@@ -74,7 +76,7 @@ func (d *decoder) account() *account {
 	a := &account{counter: counter{d.wide(), layout(d.below(int(manyCells) + 1))}, at: d.instant(), until: d.instant()}
 	cells := 1
 	if a.layout == manyCells {
-		cells = cellNumbers
+		cells = leaky.CellNumbers
 	}
 	a.cells = list(d, 2, func() cell { return cell{d.below(cells), d.units()} })
 	a.entries = list(d, 14, func() entry {

@@ -7,11 +7,12 @@ import (
 
 // Loss says that a partition was opened without its counts. The zero Loss says that nothing is missing.
 type Loss struct {
-	At    int64 // when it was opened
-	Since int64 // when the nodes with the counts went missing
-	Until int64 // when the last of these counts will have expired; no later than At if the loss is dismissed
+	At    int64 // At is when the partition was opened, on the deciding clock like the other times.
+	Since int64 // Since is when the nodes with the counts went missing.
+	Until int64 // Until is when the last of the lost counts will have expired. It is no later than At if the loss is dismissed.
 
-	// Resets has the version of each reset since. Counts that drain need it, because the journal has only counters.
+	// Resets has the version of each reset since the loss, by fingerprint. Counts that drain need it, because the journal has
+	// only counters.
 	Resets map[uint64]Version
 }
 
@@ -26,8 +27,8 @@ const (
 // Lost reports whether the partition lacks counts, and no operator has dismissed that.
 func (h *Lineage) Lost() bool { return h.Loss.Until > h.Loss.At }
 
-// ResetLost notes the reset of a count whose units may be lost, and reports whether it did. Other kinds leave most of
-// the room to those that count.
+// ResetLost notes the reset of a count whose units may be lost, and reports whether it did. counts says that the count is a
+// counter. Other kinds are noted only until an eighth of maxResets is used, which leaves the rest to counters.
 func (h *Lineage) ResetLost(fingerprint uint64, counts bool) bool {
 	room := maxResets / 8
 	if counts {
@@ -57,7 +58,7 @@ func (h *Lineage) Dismiss() {
 	h.Revise()
 }
 
-// predates reports whether h has counts from before the loss. It may lack those of an earlier one.
+// predates reports whether h has counts from before the loss l. h itself may have an earlier loss.
 func (h *Lineage) predates(l *Loss) bool {
 	earlier := !h.Lost() || h.Loss.At < l.Since-int64(time.Second) // clocks shift the same loss a little
 	return l.At != 0 && earlier && h.Begun != 0 && h.Begun <= l.At

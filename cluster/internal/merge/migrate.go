@@ -13,8 +13,8 @@ type erasure struct {
 
 // oldTables has both tables, by fingerprint.
 type oldTables struct {
-	presumed map[uint64]int64   // units that refunds could not remove from a lost partition
-	erasures map[uint64]erasure // resets
+	presumed map[uint64]int64   // presumed has the units that refunds could not remove from a lost partition.
+	erasures map[uint64]erasure // erasures has the resets.
 }
 
 // adoptOldTables keeps what a decoded lineage does not have in its journal.

@@ -14,15 +14,15 @@ import (
 // side is the parts of one copy.
 type side struct {
 	parts   []Part
-	numbers map[uint64]uint64 // by ID
-	horizon uint32
+	numbers map[uint64]uint64 // numbers has the number of the version that the parts have of each lineage, by the lineage's ID.
+	horizon uint32            // horizon is the latest Horizon of the parts.
 
-	// For a merge.
-	lineage   *Lineage              // sealed
-	counts    counts                // of its table
-	sinceFork counts                // the share of the head, if all of it is later than Journal.Since
-	instants  map[uint64]leaky.Word // its other words
-	resets    map[uint64]Version    // that apply to the counts of the other side
+	// Only sideOf sets the fields below, for a merge.
+	lineage   *Lineage              // lineage is the sealed lineage of the copy.
+	counts    counts                // counts has the counters of the copy's table, which are the sums of the parts.
+	sinceFork counts                // sinceFork is the head's share if all of it is later than Journal.Since, and otherwise nil.
+	instants  map[uint64]leaky.Word // instants has the words of the copy's table that are not counters.
+	resets    map[uint64]Version    // resets has this side's resets that have yet to apply to the counts of the other side.
 }
 
 // sideOf returns the side of a sealed lineage in a merge with another.
@@ -83,7 +83,7 @@ func (s side) mayInclude(own, other Part) bool {
 // group is the parts of both sides that are about the same lineages.
 type group struct {
 	ours, theirs []Part
-	hasHead      bool
+	hasHead      bool // hasHead is true if ours includes the share of our head.
 }
 
 // groups divides the parts of both sides.

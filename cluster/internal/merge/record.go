@@ -3,11 +3,11 @@ package merge
 // Record is what a disk lacks of one partition.
 type Record struct {
 	Partition uint32
-	Replaces  bool    // Words are the whole table
-	Revises   bool    // Lineage is complete; otherwise it has only the number of its head
-	Alone     bool    // Lineage is the result of [Alone], and the record is not about the table
-	Lineage   Lineage // may be unknown
-	Words     []Word  // 0 for an empty count
+	Replaces  bool    // Replaces is true if Words is the whole table.
+	Revises   bool    // Revises is true if Lineage is complete. Otherwise Lineage has only the number of its head.
+	Alone     bool    // Alone is true if Lineage is the result of [Alone]. The record is then not about the table.
+	Lineage   Lineage // Lineage may be the zero Lineage, which stands for an unknown one.
+	Words     []Word  // Words has the changed words. The word 0 stands for an emptied count.
 }
 
 // A record is encoded like a lineage:

@@ -30,9 +30,9 @@ func (h *Lineage) Backup(t *shard.Table, now int64) Lineage {
 type Overlap uint8
 
 const (
-	Covered   Overlap = iota + 1 // the partition has all its changes
-	Adds                         // a merge adds exactly the changes that the partition lacks
-	Entangled                    // the shares cannot be told apart, so a merge would keep the higher counts
+	Covered   Overlap = iota + 1 // Covered means that the partition has all changes of the sealed lineage.
+	Adds                         // Adds means that a merge adds exactly the changes that the partition lacks.
+	Entangled                    // Entangled means that the shares cannot be told apart, so a merge would keep the higher counts.
 )
 
 // Overlap compares a sealed lineage with this one and its table.
@@ -51,7 +51,7 @@ func (h *Lineage) Overlap(t *shard.Table, other *Lineage, now int64) Overlap {
 	return overlap
 }
 
-// CountWords returns how many words the table of a sealed lineage had, by whether they have expired since.
+// CountWords returns how many words of a sealed lineage's table are still live, and how many have expired.
 func (h *Lineage) CountWords(now int64) (live, expired int) {
 	add := func(w leaky.Word) {
 		if leaky.Expired(w, now) {

@@ -19,7 +19,7 @@ const (
 	pieceSize = 128 << 10
 	headSize  = 24
 
-	maxTransfers = 4 // under way at one server; a further one replaces the oldest
+	maxTransfers = 4 // maxTransfers bounds the transfers under way at one server. A further one replaces the oldest.
 )
 
 var errLost = errors.New("pieces: a piece is missing or malformed")
@@ -62,11 +62,13 @@ func Ask(query func(text string) (string, error), text []byte) (answer []byte, e
 
 // Server answers the queries of [Ask]. It is safe for concurrent use.
 type Server struct {
-	Handle  func(ctx context.Context, text []byte) ([]byte, error)
-	MaxText uint64 // in bytes
+	// Handle answers a text when all its pieces have arrived.
+	Handle func(ctx context.Context, text []byte) ([]byte, error)
+	// MaxText is the size of the longest text that the server accepts, in bytes.
+	MaxText uint64
 
-	mu        sync.Mutex
-	transfers []transfer // the oldest first
+	mu        sync.Mutex // mu protects transfers.
+	transfers []transfer // transfers has the unfinished transfers, the oldest first.
 }
 
 // transfer is the beginning of a text, or a whole answer.

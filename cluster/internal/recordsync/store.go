@@ -31,36 +31,41 @@ const _ = uint(rpc.MaxQuery - records.MaxMessage - rpc.MaxName - 2) // compiles 
 
 // Store is this node's copy of the replicated records. It is safe for concurrent use.
 type Store struct {
-	local         membership.Local
-	members       membership.Members
+	local   membership.Local
+	members membership.Members
+	// expectsOthers reports whether a node without peers should have some. Its disk alone then makes no write durable.
 	expectsOthers func() bool
 
 	set   *records.Set
-	file  *recordfile.File // nil without a disk; constant once the cluster is open
+	file  *recordfile.File // file is nil without a disk. It does not change once the cluster is open.
 	stats Stats
 
-	caughtUp  atomic.Bool                     // Await has succeeded; never false again
-	awaiting  atomic.Int32                    // calls of Await; there is no other pull of its own accord meanwhile
-	differing atomic.Pointer[membership.Peer] // the last peer that asked with other records than this node has
+	// caughtUp is true once Await has succeeded. It never becomes false again.
+	caughtUp atomic.Bool
+	// awaiting is the number of running calls of Await. While it is not 0, repair does not pull.
+	awaiting atomic.Int32
+	// differing is the last peer whose pull has shown other records than this node has. repair pulls from it, and resets it to nil.
+	differing atomic.Pointer[membership.Peer]
 
 	unshared unshared
 
-	applying sync.Mutex // held while notes are neither in the queue nor in the set; taken before mu
+	applying sync.Mutex // applying is held while notes are neither in the queue nor in the set. It is taken before mu.
 
-	mu        sync.Mutex
-	notes     []records.Record         // at most maxNotes
-	noteBytes int                      // of their keys and values
-	noted     chan struct{}            // receives when notes is no longer empty
-	keepsFile map[membership.Peer]bool // what current peers have said about themselves
+	mu        sync.Mutex               // mu protects notes, noteBytes, keepsFile and turns.
+	notes     []records.Record         // notes is the queue of changes that are not in the set yet. Only urgent ones may exceed maxNotes.
+	noteBytes int                      // noteBytes is the size of the keys and values in notes.
+	noted     chan struct{}            // noted receives when notes is no longer empty.
+	keepsFile map[membership.Peer]bool // keepsFile says whether each current peer keeps its records in a file, according to that peer.
 
-	turns map[membership.Peer]chan struct{} // replaced with mu held, never changed
+	// turns has a channel for each living peer, which is full while notes are pushed to that peer. The map is replaced, never changed.
+	turns map[membership.Peer]chan struct{}
 }
 
 // Stats counts what happens to records on one node.
 type Stats struct {
-	Durable, OneDisk, InMemory atomic.Uint64 // calls of Write, by their storage
-	Pulled                     atomic.Uint64 // records that no push had brought
-	DroppedNotes               atomic.Uint64 // because the queue or the table was full
+	Durable, OneDisk, InMemory atomic.Uint64 // Durable, OneDisk and InMemory count the calls of Write, by their storage.
+	Pulled                     atomic.Uint64 // Pulled counts the records that no push had brought.
+	DroppedNotes               atomic.Uint64 // DroppedNotes counts the notes dropped because the queue or the table was full.
 }
 
 // New returns an empty store that answers the queries of other members. expectsOthers reports whether a node without

@@ -29,9 +29,11 @@ configMapGenerator:
   - name: weir
     files: [policy.yaml]
     options: {disableNameSuffixHash: true} # nodes load a new policy while they run
+  # - {name: weir-policies, files: [default.yaml=policy.yaml, shop.yaml], options: {disableNameSuffixHash: true}} # for namespaces
 resources:
   - weir.yaml
   # - monitoring.yaml # for the Prometheus operator
 # components:
 #   - tls # certificates of cert-manager, or yours
 #   - envoy # a port for Envoy, Istio and Contour
+#   - namespaces # a policy file for each application; list the files under configMapGenerator, and check each before you apply

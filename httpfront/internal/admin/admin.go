@@ -22,6 +22,7 @@ import (
 	"weir/limiter"
 	"weir/limiter/customers"
 	"weir/limiter/engine"
+	"weir/policy"
 	"weir/policy/file"
 	"weir/ring"
 )
@@ -46,22 +47,23 @@ type Config struct {
 	ReloadPolicy func() ([]file.Problem, error)
 	Answers      func(visit func(endpoint string, status int, count uint64)) // see [server.Server.VisitAnswers]
 
-	CertificateExpiry func() time.Time     // zero without TLS
-	WebhookStats      func() webhook.Stats // may be nil
-	Tokens            *tokens.Set          // may be nil
-	Queue             *admission.Queue     // for its metrics; may be nil
+	CheckPolicy       func(*policy.Policy) error // returns why this node would refuse a valid policy; may be nil
+	CertificateExpiry func() time.Time           // zero without TLS
+	WebhookStats      func() webhook.Stats       // may be nil
+	Tokens            *tokens.Set                // may be nil
+	Queue             *admission.Queue           // for its metrics; may be nil
 }
 
 // Admin answers operators.
 type Admin struct {
 	Config
-	Activity *activity.Recorder   // the front records its decisions there
-	Metrics  *prometheus.Registry // of GET /metrics
+	Activity *activity.Recorder   // Activity is where the front records its decisions.
+	Metrics  *prometheus.Registry // Metrics has what GET /metrics shows.
 
 	usage      usageLists
-	previewing chan struct{} // lets one preview of a policy run at a time
+	previewing chan struct{} // previewing lets one preview of a policy run at a time.
 
-	firstPolicy atomic.Pointer[policyAge] // of the policy with which the node has started
+	firstPolicy atomic.Pointer[policyAge] // firstPolicy has the age of the policy with which the node has started.
 }
 
 // New returns an Admin for a cluster that is not open yet.
@@ -79,6 +81,7 @@ func New(config Config) *Admin {
 	activityQuery.Handle(a.Cluster, a.answerActivity)
 	refusalsQuery.Handle(a.Cluster, a.answerRefusals)
 	searchQuery.Handle(a.Cluster, a.answerSearch)
+	refusedCustomersQuery.Handle(a.Cluster, a.answerRefusedCustomers)
 	return a
 }
 
@@ -100,6 +103,11 @@ func (a *Admin) Endpoints() []server.Endpoint {
 		e.Support = true
 		return e
 	}
+	namespaced := func(path string, handle func(*server.Request) server.Answer) server.Endpoint {
+		e := post(path, server.WhenReady(a.Ready, a.inNamespace(handle)))
+		e.Namespaced = true
+		return e
+	}
 	endpoints := []server.Endpoint{
 		get("/", server.RoleNone, page("index.html", "text/html")),
 		get("/page.css", server.RoleNone, page("page.css", "text/css")),
@@ -119,10 +127,12 @@ func (a *Admin) Endpoints() []server.Endpoint {
 		support(get("/v1/history", server.RoleOverrides, a.readyGet(a.listHistory))),
 		support(get("/v1/usage", server.RoleOverrides, a.readyGet(a.listUsage))),
 		support(get("/v1/customers", server.RoleAdmin, a.readyGet(a.findCustomers))),
+		support(post("/v1/customers", server.WhenReady(a.Ready, a.findCustomersByBody))),
 		support(post("/v1/key-hash", hashKey)),
 		support(post("/v1/why", server.WhenReady(a.Ready, a.why))),
-		support(post("/v1/counts", server.WhenReady(a.Ready, a.readCounts))),
-		post("/v1/inspect", server.WhenReady(a.Ready, a.inspect)),
+		support(post("/v1/correct", server.WhenReady(a.Ready, a.correct))),
+		support(namespaced("/v1/counts", a.readCounts)),
+		namespaced("/v1/inspect", a.inspect),
 		raw("/v1/policy", server.RoleAdmin, a.showPolicy),
 		post("/v1/policy/reload", a.reloadPolicy),
 		post("/v1/policy/preview", server.WhenReady(a.Ready, a.previewPolicy)),
@@ -153,6 +163,19 @@ func (a *Admin) readyGet(handle func(*server.Request) server.Answer) func(*serve
 	return func(r *server.Request) server.Answer {
 		if !a.Ready() {
 			return server.NotReady().Answer()
+		}
+		return handle(r)
+	}
+}
+
+// inNamespace lets a handler run only if the node serves the namespace of the call.
+func (a *Admin) inNamespace(handle func(*server.Request) server.Answer) func(*server.Request) server.Answer {
+	return func(r *server.Request) server.Answer {
+		if p := r.CheckNamespace(); p != nil {
+			return p.Answer()
+		}
+		if _, err := a.Engine.Namespace(r.Namespace); err != nil {
+			return server.BadRequest(err).Answer()
 		}
 		return handle(r)
 	}

@@ -1,8 +1,11 @@
 package admin_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+
+	"weir/limiter"
 )
 
 // changesInLog returns the attributes of the lines about operators' changes.
@@ -34,6 +37,23 @@ func TestEveryFormOfAResetIsLoggedAlike(t *testing.T) {
 		n.do("anna", c.request, c.other)
 		same(t, c.other, n.changesInLog(), usual+usual)
 	}
+}
+
+func TestAnAPIServersResetOfAReportedQuotaIsLoggedButNotInTheHistory(t *testing.T) {
+	n := startTeam(t)
+	for _, fields := range []string{
+		`"buckets":["monthly"],"cost":9`, `"buckets":["monthly"],"cost":1,"action":"refund"`,
+		`"buckets":["fixed"],"action":"reset"`, `"buckets":["fixed","monthly"],"action":"reset"`,
+	} {
+		n.do("api", "api POST /v1/decide", `{`+acme+`,`+fields+`}`)
+	}
+	const message = `msg="an API server has reset a reported quota" `
+	same(t, "lines", strings.Count(n.Log.String(), message), 1)
+	_, line, _ := strings.Cut(n.Log.String(), message)
+	line, _, _ = strings.Cut(line, "\n")
+	hash := n.Limiter.CustomerService().SubjectHash(limiter.Subject{Param: "org", Value: "acme"})
+	same(t, "the line", line, fmt.Sprintf("bucket=monthly customers=[%016x] by=api-server verified=true", hash))
+	n.hasHistory("param=org=acme")
 }
 
 func TestSupportResetsNoPathThatNamesTwoCustomers(t *testing.T) {

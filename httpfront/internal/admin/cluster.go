@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"weir/httpfront/internal/server"
-	"weir/internal/features"
 	"weir/internal/overview"
+	"weir/internal/releases"
 )
 
 // describeCluster serves GET /v1/cluster: the cluster as this node sees it.
@@ -44,6 +44,9 @@ func (a *Admin) describeCluster(r *server.Request) server.Answer {
 	info.Notes = append(info.Notes, a.primaryNotes(view)...)
 	info.Notes = append(info.Notes, headroomNotes(status)...)
 	info.Notes = append(info.Notes, largePartitionNotes(status)...)
+	for _, warning := range a.Limiter.Policy().OffWarnings() {
+		info.Notes = append(info.Notes, overview.Note{Kind: "limits_off", Text: warning})
+	}
 	info.Primary = view.Primary()
 	info.Rollback = rollback()
 	if r.Query("refusals") == "true" {
@@ -52,14 +55,14 @@ func (a *Admin) describeCluster(r *server.Request) server.Answer {
 	return answer(info, jsontext.WithIndent("  "))
 }
 
-// backed returns the number of partitions that the member should have copies of.
+// replicasAt returns the number of partitions that the member should have copies of.
 func (a *Admin) replicasAt(name string) int {
 	return a.Cluster.View().ReplicasAt(name) * a.Cluster.Replicas()
 }
 
 // rollback names the latest release, to which every cluster can go back.
 func rollback() *overview.Rollback {
-	latest := len(features.Commits) - 1
-	text := "Can go back to release " + features.Numbers[latest] + ", with the flags and policy fields that it knows"
-	return &overview.Rollback{Release: features.Commits[latest], Text: text}
+	latest := len(releases.Commits) - 1
+	text := "Can go back to release " + releases.Numbers[latest] + ", with the flags and policy fields that it knows"
+	return &overview.Rollback{Release: releases.Commits[latest], Text: text}
 }

@@ -95,8 +95,8 @@ func TestClusterOfOne(t *testing.T) {
     }
   ],
   "rollback": {
-    "release": "9b9b43c",
-    "text": "Can go back to release 0.21, with the flags and policy fields that it knows"
+    "release": "5e3b97e",
+    "text": "Can go back to release 0.22, with the flags and policy fields that it knows"
   }
 }
 `

@@ -21,6 +21,7 @@ func (a *Admin) readCounts(r *server.Request) server.Answer {
 	if !history.Corrects(req.Action) {
 		return badRequest("action", "write refund, reset or charge").Answer()
 	}
+	req.Namespace = r.Namespace
 	counts, err := a.Limiter.CountsOf(r.Context, &req, history.Origin{Support: r.IsFromSupport()})
 	switch {
 	case errors.Is(err, history.ErrNoCustomer):
@@ -50,16 +51,17 @@ func (a *Admin) purge(r *server.Request) server.Answer {
 	return answer(adminapi.Purged{Counters: &counters, DryRun: req.DryRun, Unreached: unreached, Names: names, NamesKept: whyNone})
 }
 
-// dismiss serves POST /v1/dismiss: all nodes stop reporting lost counts, and customers that lists lack.
+// dismiss serves POST /v1/dismiss: all nodes stop reporting lost counts and records, customers that lists lack, and replaced quotas.
 func (a *Admin) dismiss(r *server.Request) server.Answer {
 	if err := fastjson.Decode(r.Body, new(struct{})); err != nil {
 		return server.BadRequest(err).Answer()
 	}
 	partitions, unreached := a.Cluster.Dismiss(r.Context)
-	gaps, err := a.Engine.DismissGaps(r.Context)
-	if err != nil {
+	gaps, gapsErr := a.Engine.DismissGaps(r.Context)
+	quotas, quotasErr := a.Engine.DismissReplacements(r.Context)
+	if err := errors.Join(gapsErr, quotasErr); err != nil {
 		return (&server.Problem{Status: http.StatusServiceUnavailable, Detail: err.Error()}).Answer()
 	}
 	a.Log.Info("lost counts are dismissed, as an operator asked", "partitions", partitions, logAuthor(r), "unreached", unreached)
-	return answer(adminapi.Dismissed{Partitions: &partitions, Unreached: unreached, Gaps: gaps})
+	return answer(adminapi.Dismissed{Partitions: &partitions, Unreached: unreached, Gaps: gaps, ReplacedQuotas: quotas})
 }

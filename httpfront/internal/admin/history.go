@@ -30,6 +30,10 @@ func (a *Admin) listHistory(r *server.Request) server.Answer {
 
 // describeSession serves GET /v1/session. It has what the page needs before it knows which parts the token may see.
 func (a *Admin) describeSession(r *server.Request) server.Answer {
+	type proxy struct {
+		Accounts bool `json:"accounts"`
+		Keys     bool `json:"keys"`
+	}
 	session := struct {
 		Support bool      `json:"support"`
 		Author  string    `json:"author,omitzero"` // the name of the token
@@ -37,7 +41,14 @@ func (a *Admin) describeSession(r *server.Request) server.Answer {
 		Node    string    `json:"node"`
 		Policy  string    `json:"policy"`
 		Time    time.Time `json:"time"`
+
+		LatestStart time.Time `json:"latest_start,omitzero"` // of a node, which has then lost its refusals
+		Proxy       *proxy    `json:"proxy,omitzero"`        // what the proxy around this node reads from requests
 	}{Support: r.IsFromSupport(), Label: a.Label, Node: a.Cluster.Self(), Policy: a.Limiter.Policy().Hash(), Time: a.Now().UTC()}
+	if p := a.Engine.Proxy.Load(); p != nil {
+		session.Proxy = &proxy{Accounts: p.SendsAccounts, Keys: p.HashesKeys}
+	}
+	session.LatestStart = a.Activity.LatestStart()
 	if origin, _ := r.Origin(); origin.Verified {
 		session.Author = origin.By
 	}

@@ -17,14 +17,15 @@ type inspection struct {
 	Decision jsontext.Value `json:"decision"`
 	Keys     []place        `json:"keys"`
 	Caller   string         `json:"caller_hash,omitempty"`
+	NoReset  string         `json:"no_reset,omitempty"` // NoReset says why the node would refuse this request as a reset.
 }
 
 // place says where a bucket is.
 type place struct {
 	Bucket    string `json:"bucket"`
 	Partition uint32 `json:"partition"`
-	Owner     string `json:"owner"`  // in this node's view; another node may hold the partition while it moves
-	Replica   string `json:"backup"` // empty if there is none
+	Owner     string `json:"owner"`  // Owner is the owner in this node's view. Another node may hold the partition while it moves.
+	Replica   string `json:"backup"` // Replica is empty if there is none.
 	adminapi.Traits
 }
 
@@ -57,6 +58,7 @@ func (a *Admin) inspect(r *server.Request) server.Answer {
 		i.Decision, err = a.inspectChecks(r, add)
 	} else {
 		i.Decision, i.Caller, err = a.inspectRequest(r, add)
+		i.NoReset = a.whyNoReset(r)
 	}
 	if err != nil {
 		return server.BadRequest(err).Answer()
@@ -73,6 +75,7 @@ func (a *Admin) inspectRequest(r *server.Request, add addBucket) (decision []byt
 		return nil, "", err
 	}
 	request.Action, request.Hold, request.ReservedAt = "peek", "", ""
+	request.Namespace = r.Namespace
 	request.Known = true // an operator's flags must not move a spent share
 	var b limiter.Batch
 	item := b.Add(&request)
@@ -85,6 +88,22 @@ func (a *Admin) inspectRequest(r *server.Request, add addBucket) (decision []byt
 		caller = hashText(item.Caller())
 	}
 	return item.Decision.AppendJSON(nil), caller, nil
+}
+
+// whyNoReset returns why the node would refuse the inspected request as a reset, or "". It only plans that reset.
+func (a *Admin) whyNoReset(r *server.Request) string {
+	var request policy.Request
+	if err := fastjson.Decode(r.Body, &request); err != nil {
+		return err.Error()
+	}
+	request.Namespace = r.Namespace
+	request.Action = "reset"
+	request.Cost, request.Costs = nil, nil
+	request.Hold, request.ReservedAt = "", ""
+	if err := a.Engine.InForce().Plan(new(policy.Plan), a.Engine.Keys, &request, a.Engine.Arrival("", "")); err != nil {
+		return err.Error()
+	}
+	return ""
 }
 
 func (a *Admin) inspectOperation(r *server.Request, members map[string]jsontext.Value, add addBucket) ([]byte, error) {
@@ -102,6 +121,7 @@ func (a *Admin) inspectOperation(r *server.Request, members map[string]jsontext.
 	if err != nil {
 		return nil, err
 	}
+	request.Namespace = r.Namespace
 	d, err := a.Limiter.PeekOperation(r.Context, name, &request, add)
 	if err != nil {
 		return nil, err
@@ -114,7 +134,7 @@ func (a *Admin) inspectChecks(r *server.Request, add addBucket) ([]byte, error) 
 	if err != nil {
 		return nil, err
 	}
-	checks := limiter.Checks{Action: leaky.Peek, Limits: body.Limits, Each: body.Each}
+	checks := limiter.Checks{Action: leaky.Peek, Limits: body.Limits, Each: body.Each, Namespace: r.Namespace}
 	if err := a.Limiter.Check(r.Context, &checks); err != nil {
 		return nil, err
 	}

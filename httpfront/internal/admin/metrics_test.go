@@ -85,6 +85,8 @@ weir_degraded_total{reason="unavailable"} 0
 weir_dropped_counters_total{reason="full"} 0
 weir_dropped_counters_total{reason="purge"} 0
 weir_estimate_bytes 0
+weir_estimate_forgotten_refunds 0
+weir_estimate_inflated_ratio 0
 weir_estimate_wrong_ratio 0
 weir_fault{kind="absent"} 0
 weir_fault{kind="alone"} 0
@@ -95,11 +97,13 @@ weir_fault{kind="full"} 0
 weir_fault{kind="in_memory"} 0
 weir_fault{kind="inert"} 0
 weir_fault{kind="lost"} 0
+weir_fault{kind="namespace"} 0
 weir_fault{kind="near_bound"} 0
 weir_fault{kind="no_headroom"} 0
 weir_fault{kind="overloaded"} 0
 weir_fault{kind="policy"} 0
 weir_fault{kind="records"} 0
+weir_fault{kind="replaced_quota"} 0
 weir_fault{kind="snapshot"} 0
 weir_fault{kind="unheld"} 0
 weir_fault{kind="webhook"} 0

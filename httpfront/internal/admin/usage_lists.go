@@ -20,20 +20,21 @@ const (
 
 // usageLists has the lists that have further pages, the latest last.
 type usageLists struct {
-	reading chan struct{} // limits the lists of all customers that are being read, because each takes a core
+	reading chan struct{} // reading limits how many lists of all customers are read at once, because each takes a core.
 
-	mu     sync.Mutex
+	mu     sync.Mutex // mu protects the fields below.
 	lists  []*usageList
-	expiry *time.Timer
+	expiry *time.Timer // expiry drops all lists when none was read for listKept. It is nil before the first list.
 }
 
+// A usageList is kept for the request of its next page, which must bring the same id and query.
 type usageList struct {
 	*limiter.UsageList
 	id         int64
 	query      string
-	total      int // the rows of all pages
+	total      int // total counts the rows of all pages.
 	incomplete []string
-	read       time.Time
+	read       time.Time // read is when a page of the list was last read.
 }
 
 func (u *usageLists) take(id int64, query string, now time.Time) (found *usageList) {

@@ -99,6 +99,21 @@ func TestRefusesBrokenRequests(t *testing.T) {
 	})
 }
 
+func TestOnlyTheAdminPortLimitsHeaderLines(t *testing.T) {
+	virtually(t, func(t *testing.T, lan network) {
+		n := start(t, lan, 0)
+		status := func(address string, lines int) int {
+			c := n.dial(address)
+			defer c.Close()
+			c.Send("GET /healthz HTTP/1.1\r\nHost: n1\r\n" + strings.Repeat("A: b\r\n", lines-1) + "\r\n")
+			return c.Receive().Status
+		}
+		same(t, "500 lines to the admin port", status(n.admin, 500), 200)
+		same(t, "501 lines to the admin port", status(n.admin, 501), 431)
+		same(t, "2000 lines to the API port", status(n.api, 2000), 200)
+	})
+}
+
 // A client that still sends when its request is refused can read the answer. If the server
 // reset the connection, a proxy might take the node for dead and let the request pass.
 func TestReadsRestOfRefusedRequests(t *testing.T) {

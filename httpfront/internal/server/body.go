@@ -21,8 +21,8 @@ const (
 
 // longBuffers allocates buffers for bodies longer than shortBody, and limits their sum.
 type longBuffers struct {
-	free atomic.Int64 // bytes left
-	kept sync.Pool    // of *[keptBuffer]byte
+	free atomic.Int64 // free is the number of bytes that buffers may still take.
+	kept sync.Pool    // kept holds *[keptBuffer]byte values for reuse.
 }
 
 // take returns an empty buffer with a capacity of n bytes, at least keptBuffer. It returns
@@ -56,8 +56,8 @@ func (l *longBuffers) give(buffer []byte) {
 
 // bodyBuffer holds the body of one request after another.
 type bodyBuffer struct {
-	bytes []byte // the body
-	short []byte // memory for short bodies
+	bytes []byte // bytes is the body. It lies in short, or in a buffer from longBuffers.
+	short []byte // short is the memory for bodies of up to shortBody. It stays for the next request.
 }
 
 // read reads length bytes, or everything if length is negative. The buffer grows as bytes

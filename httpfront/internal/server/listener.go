@@ -33,19 +33,21 @@ type limitedListener struct {
 	max      int
 	timeouts timeouts
 	log      *slog.Logger
-	refused  func(status int) // called for each refused connection
+	refused  func(status int) // refused is called for each refused connection.
 
-	arrivals, departures, drops *turnstile // three, so that none of these crowds waits behind another; nil on the admin port
+	// arrivals, departures and drops pace new connections, closing ones and dropped calls. They are separate, so that none of these crowds
+	// waits behind another. They are nil on the admin port.
+	arrivals, departures, drops *turnstile
 
 	closing sync.Once
 	closed  chan struct{}
-	sweep   atomic.Uint64 // number of the last sweep, see endOverdue
+	sweep   atomic.Uint64 // sweep is the number of the last search for overdue connections. It serves them as a coarse clock.
 
-	mu     sync.Mutex
-	open   map[*limitedConn]struct{}
-	byHost map[string]int // number of open connections, without evicted ones
-	total  int            // sum of byHost
-	served sync.WaitGroup // counts open
+	mu     sync.Mutex                // mu protects open, byHost and total.
+	open   map[*limitedConn]struct{} // open has all connections, including evicted ones that have not closed yet.
+	byHost map[string]int            // byHost counts the open connections of each host, without evicted ones.
+	total  int                       // total is the sum of byHost.
+	served sync.WaitGroup            // served counts the connections in open.
 }
 
 func newLimitedListener(l net.Listener, max int, timeouts timeouts, log *slog.Logger, refused func(status int)) *limitedListener {
@@ -210,10 +212,10 @@ type limitedConn struct {
 	listener *limitedListener
 	host     string
 	activity activity
-	evicted  atomic.Bool // it closes for another connection; set with the listener's mu held
-	unread   atomic.Bool // the server has answered a request without reading its end
+	evicted  atomic.Bool // evicted says that the connection closes to make room for another. It is set with the listener's mu held.
+	unread   atomic.Bool // unread says that the server has answered a request without reading its end.
 
-	beginning sync.Once
+	beginning sync.Once // beginning makes the first Read pass the turnstile for arrivals.
 }
 
 // CloseWrite lets net/http send its last answer before it closes the connection.

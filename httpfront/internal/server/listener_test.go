@@ -5,6 +5,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -132,8 +133,8 @@ func TestSharesConnectionsBetweenHosts(t *testing.T) {
 		}
 		from := func(address string) *apitest.Conn { return n.dialFrom(address, n.api) }
 		first := []*apitest.Conn{from("192.0.2.1:1"), from("192.0.2.1:2"), from("192.0.2.1:3")}
-		for i := len(first) - 1; i >= 0; i-- {
-			alive("the first host", first[i])
+		for _, f := range slices.Backward(first) {
+			alive("the first host", f)
 			time.Sleep(sweepInterval + time.Millisecond) // so that the last one has waited the longest
 		}
 		second := from("[2001:db8::2]:1")

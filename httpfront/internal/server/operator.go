@@ -42,11 +42,16 @@ func (r *Request) Origin() (history.Origin, *Problem) {
 // IsFromSupport reports whether the request's token has the role support.
 func (r *Request) IsFromSupport() bool { return r.holder.Role == tokens.Support }
 
+// IsOnAdmin reports whether the request has come to the admin listener.
+func (r *Request) IsOnAdmin() bool {
+	_, isAdmin := r.Head.(*adminHead)
+	return isAdmin
+}
+
 // IsFromOperator reports whether the request has come to the admin listener, or has the query parameter by. API
 // servers do neither, even if their token has a name.
 func (r *Request) IsFromOperator() bool {
-	_, isAdmin := r.Head.(*adminHead)
-	return isAdmin || r.Head != nil && r.Query("by") != ""
+	return r.IsOnAdmin() || r.Head != nil && r.Query("by") != ""
 }
 
 // mayBeEmpty are the query parameters for which an empty value means the default.

@@ -14,13 +14,13 @@ import (
 type Problem struct {
 	Status  int
 	Detail  string
-	Field   string // path of the wrong member, as in caller.ip; may be empty
+	Field   string // Field is the path of the wrong member, as in caller.ip. It may be empty.
 	Headers []Header
 
-	hint string // what to send instead of an unknown field; may be empty
+	hint string // hint says what to send instead of an unknown field. It may be empty.
 }
 
-// BadRequest returns the problem for an invalid request.
+// BadRequest returns the problem for an invalid request, or for one whose namespace is unavailable on this node.
 func BadRequest(err error) *Problem {
 	if p, ok := errors.AsType[*Problem](err); ok {
 		return p
@@ -34,6 +34,10 @@ func BadRequest(err error) *Problem {
 	}
 	if errors.Is(err, fastjson.ErrTooMany) {
 		p.Status = http.StatusRequestEntityTooLarge
+	}
+	if errors.Is(err, policy.ErrUnavailable) {
+		p.Status = http.StatusServiceUnavailable
+		p.Field = "namespace" // it tells clients that even a charge may go to another node
 	}
 	return p
 }

@@ -12,6 +12,7 @@
 //	connections to the API port               16,384, or as files and memory allow    503
 //	connections to the admin port             1,024, or a sixteenth of the files      503
 //	the headers of a request                  16 KiB                                  431
+//	their lines, on the admin port            500                                     431
 //	its body                                  4 MiB                                   413
 //	all arriving bodies above 8 KiB           64 MiB                                  503, the longest first
 //	the time for a request to the API port    10 s                                    408
@@ -70,18 +71,19 @@ type Server struct {
 	apiRoutes   router
 	restRoutes  []restRoute
 	adminRoutes router
-	answers     map[string]*statusCounts // by the endpoint's path, or noEndpoint
-	draining    atomic.Bool
+	// answers counts the answers by the endpoint's path, or under noEndpoint. The map does not change after New.
+	answers  map[string]*statusCounts
+	draining atomic.Bool // draining makes each connection close after its next answer.
 
 	dates    dates
-	requests sync.Pool   // of *Request
-	bodies   longBuffers // shared by both listeners
+	requests sync.Pool   // requests holds *Request values for reuse.
+	bodies   longBuffers // bodies is shared by both listeners.
 	workers  workers
 
 	api       *fasthttp.Server
 	admin     *http.Server
-	listeners []*limitedListener // of the API, and of the admin server; empty before Serve
-	stopWatch context.CancelFunc // nil before Serve
+	listeners []*limitedListener // listeners has the API's listener, and then the admin server's. It is empty before Serve.
+	stopWatch context.CancelFunc // stopWatch ends the listeners' search for overdue connections. It is nil before Serve.
 	running   sync.WaitGroup
 	closing   sync.Once
 	closeErr  error

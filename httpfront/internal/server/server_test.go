@@ -14,6 +14,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"weir/internal/tokens"
 	"weir/tests/kit/apitest"
 	"weir/tests/kit/fabric"
 )
@@ -59,6 +60,7 @@ type node struct {
 	t       testing.TB
 	network network
 	server  *Server
+	tokens  tokens.Set
 	log     *apitest.Log
 	api     string // addresses
 	admin   string
@@ -82,6 +84,7 @@ func newNode(t testing.TB, network network, maxConnections int) *node {
 		Log:            slog.New(slog.NewTextHandler(n.log, &slog.HandlerOptions{Level: slog.LevelDebug})),
 		AdminHosts:     []string{"n1", "admin.test"},
 		MaxConnections: maxConnections,
+		Tokens:         &n.tokens,
 	})
 	n.client = &http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
 		return network.Dialer(caller)(ctx, address)

@@ -8,11 +8,6 @@ import (
 	"weir/internal/tokens"
 )
 
-// SetTokens replaces the tokens by those of a file, whose lines have a role (decide,
-// metrics, overrides, support or admin), a token, and optionally a name. From then on callers need a
-// token. After an error the previous tokens stay valid.
-func (s *Server) SetTokens(file []byte) error { return s.config.Tokens.Load(file) }
-
 // authorize returns the holder of the caller's token, or a problem if that does not allow the endpoint.
 func (s *Server) authorize(e *Endpoint, on Listener, authorization []byte, peer fmt.Stringer) (tokens.Holder, *Problem) {
 	holder, err := s.config.Tokens.Identify(authorization, e.Role.String())

@@ -18,7 +18,7 @@ const (
 
 func (n *node) setTokens(file string) {
 	n.t.Helper()
-	if err := n.server.SetTokens([]byte(file)); err != nil {
+	if err := n.tokens.Load([]byte(file)); err != nil {
 		n.t.Fatal(err)
 	}
 }
@@ -42,7 +42,7 @@ func TestLongBodyNeedsToken(t *testing.T) {
 	}
 }
 
-func TestSetTokensReplacesTokens(t *testing.T) {
+func TestLoadedTokensReplaceEarlierOnes(t *testing.T) {
 	n := start(t, loopback{t}, 0)
 	ask := func() int {
 		t.Helper()
@@ -52,8 +52,8 @@ func TestSetTokensReplacesTokens(t *testing.T) {
 	n.setTokens(someTokens)
 	same(t, "no token", n.send("GET", n.admin+"/v1/cluster", "").Status, 401)
 	same(t, "a token", ask(), 200)
-	same(t, "from a file with a BOM", n.server.config.Tokens.Check([]byte("Bearer \ufeff"+adminToken), RoleAdmin.String()), nil)
-	if err := n.server.SetTokens(nil); err == nil {
+	same(t, "from a file with a BOM", n.tokens.Check([]byte("Bearer \ufeff"+adminToken), RoleAdmin.String()), nil)
+	if err := n.tokens.Load(nil); err == nil {
 		t.Error("an empty file is taken")
 	}
 	same(t, "a token after an empty file", ask(), 200)

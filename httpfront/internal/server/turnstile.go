@@ -14,12 +14,13 @@ import (
 // Opening a connection, closing it and dropping a call wait for no peer. When thousands do so at once, Go's
 // scheduler puts heartbeats and the answers of peers behind all of them, and the node seems to hang.
 type turnstile struct {
-	group int
-	lines [64]chan struct{} // by a hash of the host; each is full while its first goroutine waits for its turn
+	group int // group is the total weight that may pass between two pauses.
+	// lines makes hosts take turns. A hash of the host chooses a line, which is full while its first goroutine waits for its turn.
+	lines [64]chan struct{}
 
-	turn   chan struct{} // full while a goroutine passes; it guards the fields below
-	passed int           // of this group
-	began  time.Time     // of this group
+	turn   chan struct{} // turn is full while a goroutine passes. It guards the fields below.
+	passed int           // passed is the weight that has passed in this group.
+	began  time.Time     // began is when the first goroutine of this group passed.
 }
 
 const (

@@ -8,8 +8,8 @@ import "sync"
 // The queue bounds their number. They end when none has work.
 type workers struct {
 	mu   sync.Mutex
-	busy int
-	idle []worker // the last one has worked most recently
+	busy int      // busy counts the workers that have a call. mu protects it and idle.
+	idle []worker // idle has the other workers. The last one has worked most recently.
 }
 
 type worker struct {

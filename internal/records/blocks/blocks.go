@@ -31,18 +31,18 @@ var ErrFull = errors.New("4096 callers are blocked already")
 
 // Entry is the latest change about one caller.
 type Entry struct {
-	Caller    uint64 // hash of the caller, never 0
+	Caller    uint64 // Caller is the hash of the caller, and never 0.
 	Change    Change
-	Until     int64  // end of the block; 0 if it was lifted
-	KeepUntil int64  // no older block of this caller lasts longer, so the entry can be dropped then
-	Reason    string // without the character 0
-	BlockedBy string // the operator
+	Until     int64  // Until is the end of the block, on the clock of the node that stores the entry. It is 0 if the block was lifted.
+	KeepUntil int64  // KeepUntil is when the entry can be dropped, because no older block of this caller lasts longer.
+	Reason    string // Reason never has the character 0.
+	BlockedBy string // BlockedBy names the operator.
 }
 
 // Change identifies one change about a caller.
 type Change struct {
-	At int64  // instant on the clock of the node that made it, but always after the previous change
-	By uint64 // boot number of that node; 0 if the entry was restored from a file
+	At int64  // At is an instant on the clock of the node that made the change, but always after the previous change.
+	By uint64 // By is the boot number of that node, or 0 if the entry was restored from a file.
 }
 
 func (c Change) compare(other Change) int { return records.Change(c).Compare(records.Change(other)) }
@@ -72,8 +72,9 @@ func merge(a, b Entry) Entry {
 // use.
 type Set struct {
 	mu      sync.Mutex
-	entries map[uint64]Entry
-	ends    atomic.Pointer[map[uint64]int64] // end of each block by caller, for Remaining
+	entries map[uint64]Entry // entries has the entry of each caller. mu protects it.
+	// ends has the end of each blocked caller's block, for readers without the lock. Each change replaces the map.
+	ends atomic.Pointer[map[uint64]int64]
 }
 
 // Remaining returns the remaining duration of a caller's block, or 0. It takes no lock.

@@ -11,10 +11,10 @@ import (
 
 // Bound is the most that a cluster keeps of something.
 type Bound struct {
-	Label  string // in metrics
-	Noun   string // completes "has 9 of at most 10"
-	Beyond string // completes "Beyond that,": what happens, and the remedy
-	Bytes  bool   // it counts bytes, and texts show MiB
+	Label  string // Label names the bound in metrics.
+	Noun   string // Noun completes "has 9 of at most 10".
+	Beyond string // Beyond completes "Beyond that," with what happens, and the remedy.
+	Bytes  bool   // Bytes says that the bound counts bytes, which texts show as MiB.
 }
 
 const (

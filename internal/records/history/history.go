@@ -48,25 +48,25 @@ func Corrects(action string) bool { return action == Refund || action == Reset |
 
 // Change is one line of a customer's history. Its JSON is both the value of its record and part of the API.
 type Change struct {
-	At       time.Time `json:"at,omitzero"` // set by the log
+	At       time.Time `json:"at,omitzero"` // At is set by the log.
 	Action   string    `json:"action"`
-	Name     string    `json:"name,omitzero"`  // of the override, bucket or operation, or the blocked credentials
-	Units    int64     `json:"units,omitzero"` // of a refund or a charge
+	Name     string    `json:"name,omitzero"`  // Name names the override, bucket or operation, or the blocked credentials.
+	Units    int64     `json:"units,omitzero"` // Units is the amount of a refund or a charge.
 	Before   string    `json:"before,omitzero"`
 	After    string    `json:"after,omitzero"`
 	By       string    `json:"by,omitzero"`
-	Verified bool      `json:"verified,omitzero"` // By is the name of a token
+	Verified bool      `json:"verified,omitzero"` // Verified says that By is the name of a token.
 	Reason   string    `json:"reason,omitzero"`
 
-	Customer uint64 `json:"-"` // the hash of the account or the param
+	Customer uint64 `json:"-"` // Customer is the hash of the account or the param.
 }
 
 // Origin says who asks for a change, and why.
 type Origin struct {
 	By       string
-	Verified bool // By is the name of a token
-	Support  bool // the token has the role support
-	Import   bool // the overrides have come as a list
+	Verified bool // Verified says that By is the name of a token.
+	Support  bool // Support says that the token has the role support.
+	Import   bool // Import says that the overrides have come as a list.
 	Reason   string
 }
 

@@ -11,9 +11,9 @@ import (
 // imports has the records of imports. Each has many rows, because a record for each would cost more than the
 // override that it describes. There is no index by customer either: reading [MaxChanges] rows takes about a millisecond.
 type imports struct {
-	records []stored // the oldest first
-	rows    int
-	most    int
+	records []stored // records has the oldest record first.
+	rows    int      // rows counts the rows of all records.
+	most    int      // most is the number of rows beyond which the oldest records are dropped.
 }
 
 // stored is a record, or the key of one with the JSON of a row.

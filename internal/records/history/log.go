@@ -64,17 +64,17 @@ type Log struct {
 	now   func() time.Time
 	write func(context.Context, []records.Record)
 
-	mu      sync.Mutex
+	mu      sync.Mutex // mu protects the fields below.
 	changes pool
 	imports imports
-	last    int64 // the time of the last change that this node has made
+	last    int64 // last is the time of the last change that this node has made, in Unix nanoseconds. It only grows.
 }
 
 // pool has the changes that are no imports.
 type pool struct {
-	keys  map[uint64][]string // by customer, the oldest first
-	count int
-	most  int
+	keys  map[uint64][]string // keys has the keys of each customer's records, the oldest first.
+	count int                 // count is the number of all keys.
+	most  int                 // most is the count beyond which the oldest tenth is dropped.
 }
 
 // New returns the log in a set. now is the wall clock, and write writes records on all nodes.

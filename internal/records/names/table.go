@@ -12,17 +12,18 @@ import (
 // A node has a list for each customer of the cluster, so a list is no object of its own. It is a range of one array,
 // which only grows at its end. A changed list is appended anew, and when the array is full, the lists move to a new one.
 type table struct {
-	current atomic.Pointer[arrays]
-	taken   int // slots, including those whose list has become empty
-	end     int // of the names that have been written
-	lists   int // that are not empty
-	names   int // in these lists
+	current atomic.Pointer[arrays] // current is nil until the first list. Only the writer may use the other fields.
+	taken   int                    // taken counts the slots that are not free, including those whose list has become empty.
+	end     int                    // end is the index in arrays.names at which the next list is appended.
+	lists   int                    // lists counts the lists that are not empty.
+	names   int                    // names counts the names in those lists.
 }
 
+// arrays is the memory of a table between two rebuilds.
 type arrays struct {
-	slots      []atomic.Uint64 // of type slot; at least one is free
-	signatures []atomic.Uint32 // of each slot's key
-	names      []Name
+	slots      []atomic.Uint64 // slots has values of the type slot. At least one is free, so every search ends.
+	signatures []atomic.Uint32 // signatures has the signature of each slot's key.
+	names      []Name          // names has all lists, including former ones. Index 0 is unused.
 }
 
 // slot has 24 bits of a fingerprint, and the place of its list. It is 0 while it is free. Once taken, it keeps

@@ -13,12 +13,13 @@ import (
 //
 // The index keeps the strings of each record, and about 100 bytes besides.
 type Index struct {
-	params atomic.Pointer[[]string] // sorted; nil while the index is empty
-	count  atomic.Int64
-	shards [shards]atomic.Pointer[table] // so that growth copies only a small part
+	// params has the sorted names of the params that have subjects, for readers without the lock. It is nil until the first override.
+	params atomic.Pointer[[]string]
+	count  atomic.Int64                  // count is the number of overrides, including those that have ended.
+	shards [shards]atomic.Pointer[table] // shards divides the subjects by hash, so that growth copies only a small part.
 
-	writing  sync.Mutex
-	subjects map[string]int // how many each param has
+	writing  sync.Mutex     // writing is held during a change, and protects the fields below.
+	subjects map[string]int // subjects counts the subjects of each param that has any.
 	order    order
 }
 
@@ -125,8 +126,8 @@ func (x *Index) countSubject(param string, change int) {
 
 // table is a hash table with linear probing, for one writer and any number of readers.
 type table struct {
-	slots []slot // a power of two, at most three quarters used
-	used  int    // slots with a hash
+	slots []slot // slots has a length that is a power of two, and at most three quarters of it are used.
+	used  int    // used counts the slots with a hash, including those of deleted subjects.
 }
 
 // slot keeps its hash when its subject is deleted, so that searches continue past it.

@@ -9,8 +9,8 @@ import (
 // order keeps the subjects sorted between the pages of a list, so that a page costs no sort of the whole
 // index. It is empty until the first list, and again after many changes.
 type order struct {
-	sorted []string // keys without a name, also of deleted subjects; never changed in place
-	added  []string // since sorted was made
+	sorted []string // sorted has the subjects' keys without a name, including those of deleted subjects. It is never changed in place.
+	added  []string // added has the keys of the subjects that were added since sorted was made.
 }
 
 const maxAdded = 10_000

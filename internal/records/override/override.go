@@ -23,7 +23,7 @@ import (
 // Subject is a customer: an account, or one value of a param. Subjects are compared byte by byte, like
 // the parts of a bucket's key. So "Acme" is not "acme", and "007" is not "7".
 type Subject struct {
-	Param string // empty for an account
+	Param string // Param is empty for an account.
 	Value string
 }
 
@@ -38,21 +38,21 @@ func (s Subject) String() string {
 // Override changes the limits of one subject, in the buckets whose key contains it.
 type Override struct {
 	Subject Subject
-	Name    string // tells the overrides of a subject apart; may be empty
+	Name    string // Name tells the overrides of a subject apart. It may be empty.
 
-	Flags      []string         // replace the request's, unless nil; an empty list means no flags
-	Limits     map[string]int64 // by bucket; 0 is a ban
-	Extra      map[string]int64 // by bucket; added to the limit that applies
-	BillingDay int              // 1 to 31, or 0 for none
-	Zone       string           // an IANA name, or empty for none
-	Blocked    bool             // a ban in all buckets, whatever other overrides say
+	Flags      []string         // Flags replaces the request's flags, unless it is nil. An empty list means no flags.
+	Limits     map[string]int64 // Limits has a limit by bucket. 0 is a ban.
+	Extra      map[string]int64 // Extra has units by bucket, which are added to the limit that applies.
+	BillingDay int              // BillingDay is 1 to 31, or 0 for none.
+	Zone       string           // Zone is an IANA name, or empty for none.
+	Blocked    bool             // Blocked is a ban in all buckets, whatever other overrides say.
 
-	Until  time.Time // the first instant at which it no longer applies; zero for never
+	Until  time.Time // Until is the first instant at which the override no longer applies. Zero means never.
 	Reason string
-	By     string    // the author
-	At     time.Time // when it was set; where overrides of a subject disagree, the latest wins
+	By     string    // By names the author.
+	At     time.Time // At is when the override was set. Where overrides of a subject disagree, the latest wins.
 
-	Verified bool // By is the name of a token; the node sets it
+	Verified bool // Verified says that By is the name of a token. The node sets it.
 }
 
 // Summarize describes what an override changes, as in "plan PRO, monthly +10000, billing day 15". eachPeriod has

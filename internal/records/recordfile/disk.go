@@ -37,11 +37,11 @@ type disk struct {
 	set   *records.Set
 	fsync func(*os.File) error
 
-	id        fileID
-	size      int64     // 0 if the next write must replace the file
-	rewriteAt time.Time // however little of the file is outdated
-	damaged   bool      // the file must be kept when it is replaced
-	unusable  error     // why the file was not loaded; it must not be replaced
+	id        fileID    // id identifies the present file in its frames. Each rewrite draws a new one.
+	size      int64     // size is the size that the file should have. It is 0 if the next write must replace the file.
+	rewriteAt time.Time // rewriteAt is when compact rewrites the file, however little of it is outdated.
+	damaged   bool      // damaged says that the file must be kept under another name when it is replaced.
+	unusable  error     // unusable is why the file was not loaded, or nil. Such a file must not be replaced.
 }
 
 // load merges the file into the set, and returns the number of bytes that it had to skip.

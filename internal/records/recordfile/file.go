@@ -26,19 +26,21 @@ var errClosed = errors.New("the file is closed")
 
 // File saves the changes of a set. It is safe for concurrent use.
 type File struct {
-	disk         disk          // belongs to run
-	soon, now    chan struct{} // ask run to save
-	stop, exited chan struct{}
+	disk         disk          // disk belongs to the goroutine of run.
+	soon, now    chan struct{} // soon asks run to save after saveAfter, and now asks it to save at once.
+	stop, exited chan struct{} // stop is closed by Close, and exited when run has returned.
 	stopOnce     sync.Once
 
-	mu        sync.Mutex
+	mu sync.Mutex // mu protects the fields below.
+	// pending has the entries for the next save. It is nil once bytes exceeds maxPending: that save then rewrites the file.
 	pending   []records.Entry
-	bytes     int       // of the entries that were queued since the last save began
-	next      *result   // of the save that will take pending
-	busySince time.Time // zero between saves
-	problem   error
+	bytes     int       // bytes is the size of the entries that were queued since the last save began.
+	next      *result   // next is the result of the save that will take pending.
+	busySince time.Time // busySince is when the current save began. It is zero between saves.
+	problem   error     // problem is why the last save failed, or why the file could not be loaded. It is nil after a success.
 }
 
+// result is the outcome of one save. err is valid once done is closed.
 type result struct {
 	done chan struct{}
 	err  error
@@ -47,8 +49,8 @@ type result struct {
 // Loaded describes the file that Open found.
 type Loaded struct {
 	Found   bool
-	Skipped int64 // bytes of a torn write, or of damage
-	Damaged bool  // saved records may be missing; the file is kept with [DamagedSuffix]
+	Skipped int64 // Skipped counts the bytes of a torn write, or of damage.
+	Damaged bool  // Damaged says that saved records may be missing. The file is then kept with [DamagedSuffix].
 }
 
 // UnusableError means that the file could not be loaded. Nothing is saved until it is moved away.

@@ -64,10 +64,10 @@ func writeSeal(w io.Writer, id fileID) error {
 
 // contents describes a file that was read.
 type contents struct {
-	id      fileID // of the first intact frame
+	id      fileID // id is the ID in the first intact frame.
 	size    int64
-	skipped int64 // bytes
-	damaged bool
+	skipped int64 // skipped counts the bytes that were no intact frame.
+	damaged bool  // damaged says that entries which were saved may be missing. A torn write alone is no damage.
 }
 
 // read passes all intact entries of a file to merge.

@@ -55,19 +55,19 @@ const (
 
 // Head says where a backup comes from.
 type Head struct {
-	ID      string    `json:"id"` // random
+	ID      string    `json:"id"` // ID is random.
 	Created time.Time `json:"created"`
-	Policy  string    `json:"policy"` // its hash
+	Policy  string    `json:"policy"` // Policy is the hash of the policy.
 
 	RingFormat uint32 `json:"ring_format"`
 	Partitions uint32 `json:"partitions"`
-	HashKey    uint64 `json:"hash_key,string"` // its digest
+	HashKey    uint64 `json:"hash_key,string"` // HashKey is a digest of the hash key, not the key itself.
 }
 
 // End says what a backup has, and what it lacks.
 type End struct {
 	Contents   []Content `json:"contents"`
-	Incomplete []string  `json:"incomplete"` // the causes
+	Incomplete []string  `json:"incomplete"` // Incomplete has the reasons why the backup is incomplete, if it is.
 	Warnings   []string  `json:"warnings"`
 }
 
@@ -129,12 +129,12 @@ const ErrVersion = FileError("the backup has a version that this release cannot 
 // Reader reads a backup.
 type Reader struct {
 	Head Head
-	End  End // once Next has returned io.EOF
+	End  End // End is valid once Next has returned io.EOF.
 
 	from   *bufio.Reader
-	digest hash.Hash
+	digest hash.Hash // digest is the hash of all bytes before frame.
 	frame  bytes.Buffer
-	start  int64 // of the frame
+	start  int64 // start is the position of frame in the file.
 }
 
 // NewReader reads the head of a backup.

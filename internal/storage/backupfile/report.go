@@ -7,11 +7,11 @@ import (
 
 // Report is the result of a restore, or of the check before it.
 type Report struct {
-	ID         string    `json:"id"` // of the backup
+	ID         string    `json:"id"` // ID identifies the backup.
 	Created    time.Time `json:"created"`
-	Restored   bool      `json:"restored"` // false: the backup was only checked
+	Restored   bool      `json:"restored"` // Restored is false if the backup was only checked.
 	Contents   []Outcome `json:"contents"`
-	Incomplete []string  `json:"incomplete"` // the causes
+	Incomplete []string  `json:"incomplete"` // Incomplete has the reasons why the result is incomplete, if it is.
 	Warnings   []string  `json:"warnings"`
 }
 
@@ -19,8 +19,8 @@ type Report struct {
 type Outcome struct {
 	Kind    string `json:"kind"`
 	Merged  int    `json:"merged"`
-	Present int    `json:"present"` // the cluster has them already
-	Newer   int    `json:"newer"`   // the cluster has changed or removed them since
+	Present int    `json:"present"` // Present counts the things that the cluster has already.
+	Newer   int    `json:"newer"`   // Newer counts those that the cluster has changed or removed since the backup.
 	Expired int    `json:"expired"`
 }
 
@@ -47,13 +47,13 @@ type Progress interface{ Advance() }
 
 // Source is what the layers above the cluster add to a backup.
 type Source struct {
-	Policy string // its hash
-	Note   string // calendars and former windows, as in a snapshot
+	Policy string // Policy is the hash of the policy.
+	Note   string // Note has calendars and former windows, as in a snapshot.
 
 	// Incomplete returns why counts may be too low. It is called before and after the partitions are read.
 	Incomplete func() []string
 
-	Progress Progress // advances while members are asked, and after each attempt to read a partition; may be nil
+	Progress Progress // Progress advances while members are asked, and after each attempt to read a partition. It may be nil.
 }
 
 // Target is what the layers above the cluster add to a restore.
@@ -61,7 +61,7 @@ type Target struct {
 	// Confirm is the ID of the backup that a check has accepted. If it is empty, the restore is that check, and
 	// changes nothing.
 	Confirm string
-	Policy  string // its hash
+	Policy  string // Policy is the hash of the policy.
 
-	Progress Progress // advances after each frame; may be nil
+	Progress Progress // Progress advances after each frame. It may be nil.
 }

@@ -50,14 +50,14 @@ func appendMark(b []byte, snapshot uint64) []byte {
 // again, so the file never has a gap. It is not safe for concurrent use.
 type Writer struct {
 	path  string
-	file  *os.File // nil until the first write
+	file  *os.File // file is nil until the first write.
 	fsync func(*os.File) error
 
-	synced  int64  // bytes of the file that are on the disk
-	tail    []byte // the frames after these
-	written int    // bytes of tail that are in the file
-	dirty   bool   // tail has more than a seal
-	unnamed bool   // the disk may lack the file's directory entry
+	synced  int64  // synced is the number of bytes of the file that are on the disk.
+	tail    []byte // tail has the frames that follow those bytes.
+	written int    // written is the number of bytes of tail that are in the file, but perhaps not on the disk.
+	dirty   bool   // dirty says that tail has more than a seal, so Sync has work to do.
+	unnamed bool   // unnamed says that the disk may lack the file's directory entry.
 }
 
 // NewWriter returns a writer that continues the change log of a snapshot. size is the result of [Read]. The file

@@ -15,10 +15,10 @@ const readAhead = 64 << 10
 // window reads the frames of a file, of which it keeps only a piece in memory.
 type window struct {
 	file  io.ReaderAt
-	size  int // of the file
-	piece []byte
-	start int   // of piece
-	err   error // after the first, the window finds no frame
+	size  int    // size is the size of the file.
+	piece []byte // piece has the bytes that were read last.
+	start int    // start is the position of piece in the file.
+	err   error  // err is the first error of a read. Once it is set, the window finds no frame.
 }
 
 // read returns n bytes that are valid until the next call, or nil.

@@ -14,23 +14,27 @@ const AwaitAtLeast = time.Hour
 // maxMet bounds the members that a roll remembers to have met. It forgets the earliest first.
 const maxMet = 1024
 
-// Roll is what one node knows about the members. It is safe for concurrent use.
+// A Roll is one node's list of the cluster's members, as in a roll call: which of them it sees, which it has met, and which it still
+// awaits. It is safe for concurrent use.
 type Roll struct {
-	self   string
-	awaits atomic.Bool // awaited is not empty
+	self   string      // self is the name of this node.
+	awaits atomic.Bool // awaits says that awaited is not empty. It can be read without mu.
 
-	mu      sync.Mutex
-	members []string          // all others in the view, also failed ones
-	awaited map[uint32]string // with their names, where known; none of them is in met
-	met     []uint32          // by this node or by another one, the latest last; also those that need not return
-	renamed bool              // see Attendance.Renamed
-	until   time.Duration     // when the counts of the awaited will have expired; 0 until Expire sets it
+	mu      sync.Mutex // mu protects the fields below.
+	members []string   // members has the names of all other members in the view, including failed ones.
+	// awaited maps the ID of each member that has not returned to its name, or to "" if that is unknown. None of these IDs is in met.
+	awaited map[uint32]string
+	// met has the IDs of the members that this node or another one has met, the latest last. It includes those that need not return.
+	met     []uint32
+	renamed bool // renamed says that this node's disk is that of an awaited member, but does not say of which.
+	// until is when the counts of the awaited members will have expired, on the clock that Expire is given. It is 0 until Expire sets it.
+	until time.Duration
 }
 
 // Member is another member of a view.
 type Member struct {
 	Name    string
-	Decides bool // it is active, so the others get the counts of its disk
+	Decides bool // Decides says that the member is active, so the others get the counts of its disk.
 }
 
 // NewRoll returns the roll of a node that awaits nobody.
@@ -103,7 +107,7 @@ func (r *Roll) Arrive() {
 	r.meet(ID(r.self))
 }
 
-// Learn takes over whom other nodes have met, and whom they await.
+// Learn adds to the roll the members that other nodes have met, and those that they await.
 func (r *Roll) Learn(others []Attendance) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

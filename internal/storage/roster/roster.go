@@ -20,12 +20,13 @@ func ID(name string) uint32 {
 	return h.Sum32()
 }
 
-// Attendance is what one node tells the others.
+// Attendance is what one node tells the others about its [Roll]. It identifies members by their [ID].
 type Attendance struct {
-	Awaited []uint32          `json:"awaited,omitempty"`
-	Met     []uint32          `json:"met,omitempty"`
-	Renamed bool              `json:"renamed,omitzero"` // its disk is that of an awaited member, but does not say of which
-	Names   map[uint32]string `json:"names,omitempty"`  // of the awaited, as far as the disk has them
+	Awaited []uint32 `json:"awaited,omitempty"` // Awaited has the members that the node still waits for.
+	Met     []uint32 `json:"met,omitempty"`     // Met has the members that no node needs to wait for.
+	// Renamed says that the node's disk is that of an awaited member, but does not say of which.
+	Renamed bool              `json:"renamed,omitzero"`
+	Names   map[uint32]string `json:"names,omitempty"` // Names has the names of the awaited members, as far as a disk has them.
 }
 
 // Absent returns the sorted names of the awaited members that no node has met. A name is empty if it is unknown.

@@ -17,10 +17,11 @@ const (
 	censusReused = 30 * time.Second
 )
 
+// censusCache keeps the result of a large census. A census is the pass of [Previewer.Exhausted] over all reported counters.
 type censusCache struct {
-	mu    sync.Mutex
-	last  *overview.Exhausted // nil unless it was large
-	taken time.Time
+	mu    sync.Mutex          // mu protects last and taken.
+	last  *overview.Exhausted // last is the result of the latest large census, or nil if there was none.
+	taken time.Time           // taken is when that census ended, by the system's clock.
 }
 
 func (c *censusCache) recent() *overview.Exhausted {
@@ -51,7 +52,7 @@ func (v *Previewer) Exhausted(ctx context.Context) *overview.Exhausted {
 	ctx, cancel := context.WithTimeout(ctx, 2*censusTime)
 	defer cancel()
 	var read, exhausted headcount
-	e := &overview.Exhausted{Complete: true}
+	e := &overview.Exhausted{Complete: v.Policy().UnavailableNamespaces() == nil}
 	r := v.newReader(v.engine.NewReader(ctx))
 	began := time.Now()
 	counters := 0

@@ -5,10 +5,10 @@ import (
 	"hash/maphash"
 	"iter"
 	"maps"
+	"math"
 	"slices"
 
 	"weir/internal/english"
-	"weir/internal/pathindex"
 	"weir/internal/records"
 	"weir/internal/records/override"
 	"weir/limiter/engine"
@@ -18,23 +18,22 @@ import (
 // comparison adds up what becomes of counters in another world.
 type comparison struct {
 	*reader
-	next world
+	next world // next is the world after the change. The reader has the one in force.
 	// single means that the change concerns one customer, all of whose limits are of interest.
 	single bool
 
 	effect           Effect
-	endings          endings
-	buckets          map[string]*totals
+	buckets          map[string]*totals // buckets has the totals by the name of the bucket.
 	lockedOut, freed headcount
-	examples         [ranks][]example
-	continues        map[*policy.Bucket]bool     // whether the next world keeps a bucket's counts
-	paths            map[string]*pathindex.Index // of the present routes, by the prefix before them
-	unread           int
-	searched         bool // weir could have found a count of the customer
-	seen             bool // it has
-	refused          bool // a limit refuses in the next world
-	unknown          bool // one may, but its count is unknown
-	bansRest         bool // a partial counter of the customer is locked out
+	examples         [ranks][]example        // examples has the fullest counters of each rank, which become [Effect].Changes.
+	continues        map[*policy.Bucket]bool // continues caches, for each bucket in force, whether the next world keeps its counts.
+	unread           int                     // unread is the number of counters for which no holder has answered.
+	searched         bool                    // searched is true if weir could have found a count of the customer.
+	seen             bool                    // seen is true if weir has found a count of the customer, or could not read one.
+	refused          bool                    // refused is true if some limit refuses in the next world.
+	unknown          bool                    // unknown is true if some limit can refuse in the next world, and its count is unknown.
+	// bansRest is true if a partial counter of a single customer is locked out. lockedOut does not include that counter.
+	bansRest bool
 }
 
 // totals has the customers of one bucket whose limit changes.
@@ -52,12 +51,11 @@ const (
 // example is a counter with its states.
 type example struct {
 	counter
-	was, is State
+	was, is State // The two states are those of the limit before and after the change.
 }
 
 func (v *Previewer) newComparison(r *engine.Reader) *comparison {
 	c := &comparison{reader: v.newReader(r), buckets: make(map[string]*totals), continues: make(map[*policy.Bucket]bool)}
-	c.paths = make(map[string]*pathindex.Index)
 	c.WithPenalties = true
 	return c
 }
@@ -141,6 +139,10 @@ func (c *comparison) tally(k *counter) {
 		c.unknown = true
 	}
 
+	if c.single {
+		c.compareByPlan(k)
+	}
+
 	b := c.totalsOf(k.Bucket.Name)
 	switch {
 	case k.after.isLower(&k.before):
@@ -184,12 +186,11 @@ func (c *comparison) totalsOf(bucket string) *totals {
 	return c.buckets[bucket]
 }
 
-// keep keeps an example if it is among the fullest of its rank.
+// keep keeps an example if it is among the fullest of its rank. One customer also keeps the fullest of each bucket.
 func (c *comparison) keep(rank int, e *example) {
-	const ofOneCustomer = 20
 	most := few
 	if c.single {
-		most = ofOneCustomer
+		most = math.MaxInt // see dropSpare
 	}
 	// An account has a counter for each kind of credential. One of the empty ones stands for all.
 	isTwin := func(other example) bool {
@@ -201,6 +202,21 @@ func (c *comparison) keep(rank int, e *example) {
 	c.examples[rank] = insert(c.examples[rank], *e, most, func(a, b example) int {
 		return cmp.Or(cmp.Compare(b.content.units, a.content.units), cmp.Compare(a.Bucket.Index, b.Bucket.Index), cmp.Compare(a.Key, b.Key))
 	})
+	c.examples[rank] = dropSpare(c.examples[rank])
+}
+
+// dropSpare removes the last example whose bucket has a fuller one, if there are too many.
+func dropSpare(examples []example) []example {
+	const ofOneCustomer = 20
+	if len(examples) <= ofOneCustomer {
+		return examples
+	}
+	for i, e := range slices.Backward(examples) {
+		if slices.ContainsFunc(examples[:i], func(other example) bool { return other.Bucket == e.Bucket }) {
+			return slices.Delete(examples, i, i+1)
+		}
+	}
+	return examples
 }
 
 // finish returns the effect.
@@ -229,6 +245,10 @@ func (c *comparison) finish() *Effect {
 	if c.unread > 0 {
 		const cause = " could not be read, because a node did not answer or is full; see weir status"
 		e.Incomplete = append(e.Incomplete, english.Plural(int64(c.unread), "count")+cause)
+	}
+	for _, namespace := range c.world.policy.UnavailableNamespaces() {
+		e.Incomplete = append(e.Incomplete, "this node has no valid file for the namespace "+namespace+
+			", and has examined none of its limits")
 	}
 	if stopped {
 		e.Incomplete = append(e.Incomplete, "the node ran out of time before it had read all counts")

@@ -9,27 +9,30 @@ import (
 // Effect is what a change does to customers now. A customer is locked out if a bucket admits one more unit before the
 // change and none after it, and freed in the opposite case.
 type Effect struct {
-	LockedOut int      `json:"locked_out"` // customers, each counted once
+	LockedOut int      `json:"locked_out"` // LockedOut counts each customer once, however many buckets lock it out. So does Freed.
 	Freed     int      `json:"freed"`
 	Buckets   []Bucket `json:"buckets"`
 	// Changes has the first few limits that lock out, and then those that free. For one customer it continues
 	// with other changed limits, and with those that refuse as before.
 	Changes    []Change `json:"changes"`
-	Unchecked  []string `json:"unchecked"`  // edits that may refuse customers whom weir cannot find
-	Incomplete []string `json:"incomplete"` // why the numbers may be too low
+	Unchecked  []string `json:"unchecked"`  // Unchecked describes the edits that may refuse customers whom weir cannot find.
+	Incomplete []string `json:"incomplete"` // Incomplete says why the numbers may be too low.
 	Warnings   []string `json:"warnings"`
 
-	// Of a policy.
+	// These fields are set only for a change of the policy.
 
-	Invalid []string `json:"invalid,omitzero"` // those of Unchecked that may make valid requests invalid
-	Inert   *Finding `json:"inert,omitzero"`   // overrides that become inert
+	Invalid []string `json:"invalid,omitzero"` // Invalid has the edits in Unchecked that may make valid requests invalid.
+	Inert   *Finding `json:"inert,omitzero"`   // Inert has the overrides with a part that the new policy cannot apply, unlike the old one.
 	Anew    []Anew   `json:"anew,omitzero"`
 
-	// Of overrides.
+	// These fields are set only for a change of overrides.
 
-	Overruled *Finding  `json:"overruled,omitzero"` // overrides of the changed subjects that become overruled
-	Rows      []Row     `json:"rows,omitzero"`      // the first [MaxRows] that add or change one
-	Customer  *Customer `json:"customer,omitzero"`  // unless the change is a list
+	Overruled *Finding  `json:"overruled,omitzero"` // Overruled has the overrides of the changed subjects that become overruled.
+	Rows      []Row     `json:"rows,omitzero"`      // Rows has the first [MaxRows] rows that add or change an override.
+	Customer  *Customer `json:"customer,omitzero"`  // Customer is nil if the change is a list of several overrides.
+
+	// ByPlan has the limits of one customer that change in another direction than Changes says, if its requests bring a plan.
+	ByPlan []Change `json:"by_plan,omitzero"`
 }
 
 // Bucket counts the customers whose limit changes in one bucket.
@@ -45,38 +48,40 @@ type Bucket struct {
 type Change struct {
 	Bucket  string            `json:"bucket"`
 	Key     map[string]string `json:"key"`
-	Used    *int64            `json:"used,omitzero"` // nil if the bucket drains, or the count is unknown
-	Unknown bool              `json:"unknown"`       // the count is, so only a ban is known to refuse
-	Assumed bool              `json:"assumed"`       // requests may bring flags or limits that weir does not remember
-	Ends    time.Time         `json:"ends,omitzero"` // of the running period
+	Used    *int64            `json:"used,omitzero"` // Used is nil if the bucket drains, or the count is unknown.
+	Unknown bool              `json:"unknown"`       // Unknown means that the count is unknown, so only a ban is known to refuse.
+	Assumed bool              `json:"assumed"`       // Assumed means that requests may bring flags or limits that weir does not remember.
+	Ends    time.Time         `json:"ends,omitzero"` // Ends is the end of the running period. It is zero for a bucket without periods.
 	Before  State             `json:"before"`
 	After   State             `json:"after"`
 
-	BlockedUntil time.Time `json:"blocked_until,omitzero"` // if a penalty refuses after the change
-	Calendar     *Calendar `json:"calendar,omitzero"`      // if the billing day or the zone changes
+	Plan string `json:"plan,omitzero"` // Plan is the plan that requests would have to bring. It is set only in [Effect].ByPlan.
+
+	BlockedUntil time.Time `json:"blocked_until,omitzero"` // BlockedUntil is the end of a penalty that refuses after the change, or zero.
+	Calendar     *Calendar `json:"calendar,omitzero"`      // Calendar is set if a single customer's billing day or zone changes.
 }
 
 // State is a limit in one world.
 type State struct {
 	Limit     int64   `json:"limit"`
-	Window    float64 `json:"window,omitzero"` // in seconds; 0 for periods and slots
-	Unlimited bool    `json:"unlimited"`       // also if the policy lacks the bucket
+	Window    float64 `json:"window,omitzero"` // Window is in seconds. It is 0 for periods and slots.
+	Unlimited bool    `json:"unlimited"`       // Unlimited is also true if the policy lacks the bucket.
 	Enforced  bool    `json:"enforced"`
-	Refuses   bool    `json:"refuses"` // a request of one unit
+	Refuses   bool    `json:"refuses"` // Refuses means that the limit refuses a request of one unit.
 }
 
 // Calendar says when a new billing day or zone applies. Zero fields leave them to requests and the policy.
 type Calendar struct {
 	BillingDay int       `json:"billing_day,omitzero"`
 	Zone       string    `json:"zone,omitzero"`
-	From       time.Time `json:"from,omitzero"` // zero for at once
+	From       time.Time `json:"from,omitzero"` // From is zero if the new calendar applies at once.
 }
 
 // Customer describes the subject of a change afterwards.
 type Customer struct {
-	Refused bool `json:"refused"` // by any of its limits
-	Unknown bool `json:"unknown"` // a count that could refuse it is
-	Unseen  bool `json:"unseen"`  // weir has looked for its counts, and found none
+	Refused bool `json:"refused"` // Refused means that one of the customer's limits refuses.
+	Unknown bool `json:"unknown"` // Unknown means that a count which could refuse the customer is unknown.
+	Unseen  bool `json:"unseen"`  // Unseen means that weir has looked for the customer's counts, and found none.
 }
 
 // Anew is a bucket that does not keep its counts.
@@ -91,16 +96,16 @@ const MaxRows = 1000
 // Row is an override of a list that differs from the stored one.
 type Row struct {
 	Index    int    `json:"index"`
-	Line     int    `json:"line,omitzero"`   // in its file; only the command that has read the file knows it
-	Override string `json:"override"`        // see [Describe]
-	Before   string `json:"before,omitzero"` // empty if it is new
+	Line     int    `json:"line,omitzero"`   // Line is the row's line in its file. Only the command that has read the file knows it.
+	Override string `json:"override"`        // Override names the override in the words of [Describe].
+	Before   string `json:"before,omitzero"` // Before is empty if the override is new.
 	After    string `json:"after"`
 }
 
 // Finding counts overrides with a flaw.
 type Finding struct {
 	Count int    `json:"count"`
-	First []Flaw `json:"first"` // a few, in the order of their texts
+	First []Flaw `json:"first"` // First has a few of the flaws, in the order of their texts.
 }
 
 // Flaw is what is wrong with one override.

@@ -46,13 +46,14 @@ func isSamePart(a, b *policy.FieldError) bool {
 
 // inertCache spares a node the pass over all overrides while the result cannot have changed.
 type inertCache struct {
-	changed atomic.Bool // an override has, since the last pass began
-	allFit  atomic.Bool // those that were set since then fit the policy; false before the first pass
+	changed atomic.Bool // changed is true if an override has changed since the last pass began.
+	// allFit is true if all overrides that were set since the last pass began fit the policy. It is false before the first pass.
+	allFit atomic.Bool
 
-	mu      sync.Mutex
-	policy  *policy.Policy // of the last pass
-	found   Finding
-	restsTo time.Time // before which only a new policy causes another pass
+	mu      sync.Mutex     // mu protects the fields below, and is held during a pass.
+	policy  *policy.Policy // policy is the policy of the last pass, or nil before the first one.
+	found   Finding        // found is the result of the last pass.
+	restsTo time.Time      // restsTo is the instant, by the system's clock, before which only a new policy causes another pass.
 }
 
 // Notice learns of changes to overrides, after the index has them.

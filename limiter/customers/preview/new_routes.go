@@ -12,10 +12,10 @@ import (
 )
 
 // compareNewRoute compares a new route with each route that has some of its requests today.
-func (c *comparison) compareNewRoute(r *policy.Route) {
+func (c *fileComparison) compareNewRoute(r *policy.Route) {
 	former := c.formerRoutes(r)
 	if len(former) == 0 || slices.ContainsFunc(former, c.isMissing) {
-		c.leaveUnchecked(r.Name, "the route is new")
+		c.leaveUnchecked(c.label(r.Name), "the route is new")
 		return
 	}
 	for _, before := range former {
@@ -29,16 +29,16 @@ func (c *comparison) compareNewRoute(r *policy.Route) {
 }
 
 // isMissing reports whether a route of the policy in force is nil, or is removed.
-func (c *comparison) isMissing(r *policy.Route) bool {
+func (c *fileComparison) isMissing(r *policy.Route) bool {
 	if r == nil {
 		return true
 	}
-	_, kept := c.next.policy.Route(r.Name)
+	_, kept := c.after.Route(r.Name)
 	return !kept
 }
 
 // compareKey notes if a request that moves to another route may get another key in a bucket of both, or none.
-func (c *comparison) compareKey(before, after *policy.Route, b *policy.Bucket) {
+func (c *fileComparison) compareKey(before, after *policy.Route, b *policy.Bucket) {
 	for _, name := range slices.Concat(b.KeyParams, b.Placeholders) {
 		was, is := segmentOf(before, name), segmentOf(after, name)
 		isRequired := slices.Contains(b.KeyParams, name) && !b.Optional
@@ -48,12 +48,12 @@ func (c *comparison) compareKey(before, after *policy.Route, b *policy.Bucket) {
 		case isRequired && is < 0:
 			c.checkKey(before, after, b)
 		default:
-			c.leaveUnchecked(after.Name, fmt.Sprintf("%s now gets params.%s from elsewhere", b.Name, name))
+			c.leaveUnchecked(c.label(after.Name), fmt.Sprintf("%s now gets params.%s from elsewhere", b.Name, name))
 		}
 	}
 	joinsNames := after.Method == policy.AnyMethod || strings.HasSuffix(after.Path, "*")
 	if joinsNames && slices.Contains(b.Key, policy.KeyRoute) {
-		c.leaveUnchecked(after.Name, "its requests now share one count in "+b.Name)
+		c.leaveUnchecked(c.label(after.Name), "its requests now share one count in "+b.Name)
 	}
 }
 
@@ -80,15 +80,15 @@ func segmentOf(r *policy.Route, param string) int {
 
 // formerRoutes returns the routes that lose requests to a new one, with nil for requests that have none. It makes up a
 // path that the new route could share with each present one, and asks both policies for its route.
-func (c *comparison) formerRoutes(r *policy.Route) (former []*policy.Route) {
-	if r == c.next.policy.Fallback {
+func (c *fileComparison) formerRoutes(r *policy.Route) (former []*policy.Route) {
+	if r == c.after.Fallback {
 		return nil
 	}
 	try := func(method, path string) {
-		if path == "" || c.next.policy.RouteFor(method, path) != r {
+		if path == "" || c.after.RouteFor(method, path) != r {
 			return
 		}
-		if before := c.world.policy.RouteFor(method, path); !slices.Contains(former, before) {
+		if before := c.before.RouteFor(method, path); !slices.Contains(former, before) {
 			former = append(former, before)
 		}
 	}
@@ -124,8 +124,8 @@ func patternOf(path string) pathindex.Pattern {
 }
 
 // prefixes returns what the policy in force may strip from a path, as in a route.
-func (c *comparison) prefixes() (prefixes []string) {
-	strip := c.world.policy.StripPrefixes
+func (c *fileComparison) prefixes() (prefixes []string) {
+	strip := c.before.StripPrefixes
 	for _, prefix := range append([]string{"", strings.Join(strip, "")}, strip...) {
 		prefixes = append(prefixes, strings.ReplaceAll(prefix, policy.AnyVersion, versionParam))
 	}
@@ -133,21 +133,21 @@ func (c *comparison) prefixes() (prefixes []string) {
 }
 
 // routesNear returns the present routes that may share a path with a new one, if either follows the prefix.
-func (c *comparison) routesNear(r *policy.Route, prefix string) (routes []*policy.Route) {
+func (c *fileComparison) routesNear(r *policy.Route, prefix string) (routes []*policy.Route) {
 	numbers := c.routesAfter("").Candidates(patternOf(prefix + r.Path))
 	numbers = append(numbers, c.routesAfter(prefix).Candidates(patternOf(r.Path))...)
 	slices.Sort(numbers)
 	for _, i := range slices.Compact(numbers) {
-		routes = append(routes, c.world.policy.Routes[i])
+		routes = append(routes, c.before.Routes[i])
 	}
 	return routes
 }
 
 // routesAfter returns an index of the present routes, each after the prefix.
-func (c *comparison) routesAfter(prefix string) *pathindex.Index {
+func (c *fileComparison) routesAfter(prefix string) *pathindex.Index {
 	if c.paths[prefix] == nil {
 		c.paths[prefix] = new(pathindex.Index)
-		for i, r := range c.world.policy.Routes {
+		for i, r := range c.before.Routes {
 			c.paths[prefix].Add(i, patternOf(prefix+r.Path))
 		}
 	}

@@ -230,7 +230,7 @@ func warnOfUnreached(o *override.Override, buckets []*policy.Bucket, report func
 		english.List(unreached, "and"), lack, part))
 }
 
-// warnOfReturns returns a warning for each extra that outlasts the running period.
+// warnOfReturns returns a warning for each extra that outlasts the running period, and so is granted again in the next one.
 func warnOfReturns(o *override.Override, changes []Change) (warnings []string) {
 	for _, bucket := range slices.Sorted(maps.Keys(o.Extra)) {
 		i := slices.IndexFunc(changes, func(c Change) bool { return c.Bucket == bucket && !c.Ends.IsZero() })

@@ -26,7 +26,7 @@ func periodsOf(p *policy.Policy, o *override.Override) []*policy.Bucket {
 		all = append(all, b)
 		_, hasLimit := o.Limits[b.Name]
 		_, hasExtra := o.Extra[b.Name]
-		hasPlan := o.Flags != nil && len(b.Flags) > 0
+		hasPlan := o.Flags != nil && len(b.Flags) > 0 && !b.SkipsPlan(o.Flags)
 		if hasLimit || hasExtra || hasPlan {
 			changed = append(changed, b)
 		}
@@ -39,9 +39,9 @@ func periodsOf(p *policy.Policy, o *override.Override) []*policy.Bucket {
 
 // periodEnds has the ends of a subject's periods in one bucket.
 type periodEnds struct {
-	running []time.Time // of periods that have begun, without repetitions
-	next    time.Time   // of the period that its next request would begin
-	unknown bool        // a count that would show a billing day is unread, or its name may be missing
+	running []time.Time // running has the ends of the periods that have begun, without repetitions.
+	next    time.Time   // next is the end of the period that the subject's next request would begin.
+	unknown bool        // unknown is true if a count that would show a billing day is unread, or its name may be missing.
 }
 
 // EndWithPeriods sets the end of some overrides of a list to that of their customers' running periods. The list must

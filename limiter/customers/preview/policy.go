@@ -3,7 +3,10 @@ package preview
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
+	"sync"
 
 	"weir/internal/english"
 	"weir/internal/fair"
@@ -22,9 +25,9 @@ func (v *Previewer) OfPolicy(ctx context.Context, p *policy.Policy) *Effect {
 	if inert := v.findInert(c.Now, p, c.world.policy); inert.Count > 0 {
 		c.effect.Inert = &inert
 	}
+	c.effect.Warnings = append(c.effect.Warnings, p.OffWarnings()...)
 	edited := c.comparePlans()
-	c.endings.ask = func() map[engine.Trial]engine.Seen { return v.engine.Trials(ctx) }
-	c.listEdits()
+	c.listEdits(sync.OnceValue(func() map[engine.Trial]engine.Seen { return v.engine.Trials(ctx) }))
 	c.compareCalendars()
 	if len(edited) > 0 {
 		c.compare(c.named(func(b *policy.Bucket) bool { return slices.Contains(edited, b) }))
@@ -33,7 +36,8 @@ func (v *Previewer) OfPolicy(ctx context.Context, p *policy.Policy) *Effect {
 	return c.finish()
 }
 
-// hasAnswer reports whether a counter shows if the next world refuses. One without a count does so only under a ban.
+// hasAnswer reports whether a counter shows if the next world refuses. A partial counter has no count, so it shows that only
+// under a ban.
 func (c *comparison) hasAnswer(k *counter) bool {
 	if !k.partial {
 		return true
@@ -45,19 +49,41 @@ func (c *comparison) hasAnswer(k *counter) bool {
 // comparePlans returns the buckets of the world in force that the next policy edits. It notes those that become
 // stricter for customers whom weir cannot list.
 func (c *comparison) comparePlans() (edited []*policy.Bucket) {
+	plans := c.overriddenPlans()
 	for _, b := range BucketsOf(c.world.policy) {
-		if c.comparePlansOf(b, c.successor(b)) {
+		if c.comparePlansOf(b, c.successor(b), plans) {
 			edited = append(edited, b)
 		}
 	}
 	return edited
 }
 
-// comparePlansOf compares the ordinary limit of a bucket and that of each flag, and reports whether anything differs.
-func (c *comparison) comparePlansOf(b, next *policy.Bucket) (isEdited bool) {
+// overriddenPlans returns the different plans that overrides set, if a policy has namespaces. Whether a bucket skips one of
+// them also depends on the other buckets of its file.
+func (c *comparison) overriddenPlans() [][]string {
+	if !c.world.policy.HasNamespaces() && !c.next.policy.HasNamespaces() {
+		return nil
+	}
+	plans := make(map[string][]string)
+	subjects := 0
+	for _, terms := range c.engine.Overrides.All(c.Now.UnixNano()) {
+		subjects++
+		fair.Yield(subjects)
+		for _, o := range terms.Overrides() {
+			plans[strings.Join(o.Flags, " ")] = o.Flags
+		}
+	}
+	return slices.Collect(maps.Values(plans))
+}
+
+// comparePlansOf compares the ordinary limit of a bucket, that of each flag, and which of the overridden plans it skips. It
+// reports whether anything differs.
+func (c *comparison) comparePlansOf(b, next *policy.Bucket, overridden [][]string) (isEdited bool) {
 	if next == nil {
 		return true
 	}
+	skipsDiffer := func(plan []string) bool { return b.SkipsPlan(plan) != next.SkipsPlan(plan) }
+	isEdited = len(b.Flags) > 0 && slices.ContainsFunc(overridden, skipsDiffer)
 	flags := []string{""}
 	for _, f := range slices.Concat(b.Flags, next.Flags) {
 		flags = append(flags, f.Flag)
@@ -114,7 +140,7 @@ func (c *comparison) describeStricterOverrides(b *policy.Bucket, flags []string)
 // whyUnknown describes a stricter limit, and says why weir cannot find all whom it refuses. It returns "" if weir can.
 func (c *comparison) whyUnknown(b *policy.Bucket, flag string, before, after *limit) string {
 	change := describeTightening(flag, before, after)
-	asksMore := func(r *policy.Route) bool { return costOf(r, b.Name) > 1 }
+	asksMore := func(r *policy.Route) bool { return costOf(r, b) > 1 }
 	switch {
 	case !b.Report:
 		return change + ", and the bucket is not reported"
@@ -127,7 +153,7 @@ func (c *comparison) whyUnknown(b *policy.Bucket, flag string, before, after *li
 		return change + ", and callers without an account are not reported"
 	case after.bans():
 		return change + ", which also refuses customers without a count"
-	case slices.ContainsFunc(RoutesOf(c.next.policy), asksMore):
+	case slices.ContainsFunc(routesCountingIn(c.next.policy, c.successor(b)), asksMore):
 		return change + ", and routes ask it for more than one unit"
 	}
 	return ""
@@ -173,6 +199,7 @@ func (c *comparison) invalidates(name, cause string) {
 	c.effect.Invalid = appendNew(c.effect.Invalid, name+": "+cause)
 }
 
+// leaveUnchecked notes in [Effect].Unchecked an edit that may refuse customers whom weir cannot find.
 func (c *comparison) leaveUnchecked(bucket, cause string) {
 	c.effect.Unchecked = appendNew(c.effect.Unchecked, bucket+": "+cause)
 }

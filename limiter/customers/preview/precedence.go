@@ -15,8 +15,8 @@ import (
 
 // field is a part of an override of which only one can apply.
 type field struct {
-	name   string // as in the API
-	bucket string // of limits
+	name   string // name is the field's name in the API.
+	bucket string // bucket is the bucket of a limit. It is empty for the other fields.
 }
 
 var flagsField, dayField, zoneField = field{name: "flags"}, field{name: "billing_day"}, field{name: "zone"}
@@ -43,6 +43,11 @@ type setting struct {
 	field
 	value string
 	by    *override.Override
+}
+
+// isSkippedBy reports whether the setting is a plan that is meant for other namespaces than the bucket's.
+func (s setting) isSkippedBy(b *policy.Bucket) bool {
+	return s.field == flagsField && b.SkipsPlan(s.by.Flags)
 }
 
 const ban = "0" // the value of a limit
@@ -77,7 +82,8 @@ func winners(overrides []override.Override) map[field]setting {
 // rivals are the settings of one field by all subjects of a param. Two suffice to find the latest that differs from
 // any value.
 type rivals struct {
-	latest, other setting // other has another value; either may be zero
+	// latest is the latest setting, and other is the latest one with a different value. Each is zero if there is none.
+	latest, other setting
 }
 
 func (r *rivals) add(s setting) {
@@ -103,19 +109,22 @@ func isLater(a, b *override.Override) bool {
 	return a.At.After(b.At)
 }
 
-// unlike returns the latest override with another value, or nil.
-func (r rivals) unlike(value string) *override.Override {
-	if r.latest.value != value {
-		return r.latest.by
+// rivalIn returns the latest override that gives a bucket another value than s does, or nil.
+func (r rivals) rivalIn(b *policy.Bucket, s setting) *override.Override {
+	for _, rival := range []setting{r.latest, r.other} {
+		if rival.by != nil && rival.value != s.value && !rival.isSkippedBy(b) {
+			return rival.by
+		}
 	}
-	return r.other.by
+	return nil
 }
 
 // Precedence says which parts of overrides do not apply because others take precedence. It is not safe for concurrent use.
 type Precedence struct {
-	world  world
-	shared []*policy.Bucket            // whose keys have several subjects; empty if these are ignored
-	rivals map[string]map[field]rivals // by param, as far as they were needed
+	world world
+	// shared has the buckets whose keys have several subjects. It is empty if overrides are not compared across subjects.
+	shared []*policy.Bucket
+	rivals map[string]map[field]rivals // rivals caches the results of [Precedence.rivalsOf] by param.
 }
 
 // Marks returns the precedence of the overrides in force. Where a bucket's key has several subjects, acrossSubjects also
@@ -176,16 +185,16 @@ func (p *Precedence) Overruled(o *override.Override) []string {
 	if len(siblings) == 1 && len(p.shared) == 0 {
 		return nil
 	}
-	causes, standing := p.overruledBySiblings(o, winners(siblings))
+	causes, standing := p.overruledBySiblings(o, winners(p.withoutForeignPlans(siblings, o)))
 	p.eachNeighbour(o, func(b *policy.Bucket, _ string, theirs map[field]rivals) {
 		note := func(part, what string, by *override.Override) {
 			causes = append(causes, fmt.Sprintf("%s in %s, by %sthe %s%s, where a request has both", part, b.Name, what, Describe(by.Subject, by.Name), untilOf(by)))
 		}
 		limits := theirs[limitField(b.Name)]
 		for _, s := range standing {
-			rival := theirs[s.field].unlike(s.value)
+			rival := theirs[s.field].rivalIn(b, s)
 			switch {
-			case !s.appliesIn(b):
+			case !s.appliesIn(b), s.isSkippedBy(b):
 			case rival != nil && !rival.At.Before(o.At):
 				note(s.name, "", rival)
 			case s.field == flagsField && limits.latest.by != nil && hasFlag(b, o.Flags...):
@@ -194,6 +203,24 @@ func (p *Precedence) Overruled(o *override.Override) []string {
 		}
 	})
 	return causes
+}
+
+// withoutForeignPlans returns a subject's overrides without the plans that replace that of o in no bucket, because they are
+// meant for other namespaces.
+func (p *Precedence) withoutForeignPlans(siblings []override.Override, o *override.Override) []override.Override {
+	if o.Flags == nil || !p.world.policy.HasNamespaces() {
+		return siblings
+	}
+	buckets := BucketsOf(p.world.policy)
+	for i, other := range siblings {
+		hasBoth := func(b *policy.Bucket) bool {
+			return flagsField.appliesIn(b) && !b.SkipsPlan(o.Flags) && !b.SkipsPlan(other.Flags)
+		}
+		if other.Name != o.Name && !slices.ContainsFunc(buckets, hasBoth) {
+			siblings[i].Flags = nil
+		}
+	}
+	return siblings
 }
 
 // overruledBySiblings says what the overrides of the same subject overrule, and returns the settings that still stand.
@@ -242,10 +269,10 @@ func (p *Precedence) warn(o *override.Override, report func(string)) {
 	p.eachNeighbour(o, func(b *policy.Bucket, param string, theirs map[field]rivals) {
 		own, other := policy.PartOf(o.Subject.Param), policy.PartOf(param)
 		for _, s := range settingsOf(o) {
-			if !s.appliesIn(b) {
+			if !s.appliesIn(b) || s.isSkippedBy(b) {
 				continue
 			}
-			if theirs[s.field].unlike(s.value) != nil {
+			if theirs[s.field].rivalIn(b, s) != nil {
 				both := english.List([]string{min(own, other), max(own, other)}, "and")
 				report(fmt.Sprintf("overrides of %s both set %s in %s. The later one wins, so equal customers can get different limits; "+
 					"set them for one part of the key only", both, s.name, b.Name))

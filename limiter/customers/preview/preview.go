@@ -33,7 +33,7 @@ type Previewer struct {
 
 // Source has the fields of a [Previewer] that programs can reach through Limiter.Effects, so all of them must stay.
 type Source struct {
-	Policy    func() *policy.Policy // in force
+	Policy    func() *policy.Policy // Policy returns the policy in force.
 	Now       func() time.Time
 	Keys      policy.Keys
 	Overrides *override.Index
@@ -54,7 +54,8 @@ type Source struct {
 	PenaltyEnds func(context.Context, []leaky.Check) []time.Time
 }
 
-// New returns the previewer of an engine. For inertParts, see [Source].
+// New returns the previewer of an engine. inertParts lists the parts of an override that a policy cannot apply, and becomes
+// [Source].InertParts.
 func New(e *engine.Engine, inertParts func(*policy.Policy) func(*override.Override) []*policy.FieldError) *Previewer {
 	v := &Previewer{engine: e, Source: Source{
 		Policy: e.Policy, Now: e.Now, Keys: e.Keys, Overrides: &e.Overrides, Names: &e.Names, InertParts: inertParts,

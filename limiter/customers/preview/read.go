@@ -12,15 +12,15 @@ import (
 // counter is one count of one customer, with its limits before and after a change.
 type counter struct {
 	engine.Count
-	subjects []override.Subject // in its key
-	recorded bool               // its Name is that of a record
-	// partial means that it stands for all counters of a subject in a bucket whose key has further parts.
-	// It has no count.
+	subjects []override.Subject // subjects has the account and the params in the counter's key.
+	recorded bool               // recorded is true if a record has the counter's Name, so that its period has begun.
+	// partial means that this counter stands for all counters of a subject in a bucket whose key has further parts.
+	// Such a counter has no count.
 	partial bool
 
 	before, after limit
 	content       content
-	isHidden      bool // its share may lie in another window, where the check of a ban does not look
+	isHidden      bool // isHidden is true if the counter's share may lie in another window, where the check of a ban does not look.
 }
 
 // isUnread reports whether no holder has answered.

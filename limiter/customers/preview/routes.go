@@ -13,43 +13,50 @@ import (
 
 // listRouteEdits notes the edits of routes that could refuse a request, or make it invalid. weir does not know which
 // customers use a route, so it evaluates none.
-func (c *comparison) listRouteEdits() {
-	for _, r := range RoutesOf(c.world.policy) {
-		switch next, kept := c.next.policy.Route(r.Name); {
+func (c *fileComparison) listRouteEdits() {
+	for _, r := range c.before.AllRoutes() {
+		switch next, kept := c.after.Route(r.Name); {
 		case kept:
 			c.compareRoute(r, next)
-		case c.next.policy.Fallback == nil:
-			c.invalidates(r.Name, "the route is removed")
+		case c.after.Fallback == nil:
+			c.invalidates(c.label(r.Name), "the route is removed")
 		default:
-			c.leaveUnchecked(r.Name, "the route is removed")
+			c.leaveUnchecked(c.label(r.Name), "the route is removed")
 			c.checkFallback(r)
+			c.warnOfLostUsage(r.Name, r, c.after.Fallback)
 		}
 	}
-	for _, r := range RoutesOf(c.next.policy) {
-		_, existed := c.world.policy.Route(r.Name)
+	for _, r := range c.after.AllRoutes() {
+		_, existed := c.before.Route(r.Name)
 		counts := len(r.Buckets) > 0 || r.Global
-		if counts && !existed {
+		switch {
+		case existed:
+		case counts:
 			c.compareNewRoute(r)
+		default:
+			for _, before := range c.formerRoutes(r) {
+				c.warnOfLostUsage(r.Name, before, r)
+			}
 		}
 	}
 	c.listEndings()
 }
 
 // checkFallback notes what the requests of a removed route may lack for the buckets of "*".
-func (c *comparison) checkFallback(removed *policy.Route) {
+func (c *fileComparison) checkFallback(removed *policy.Route) {
 	fallen := policy.Route{Name: removed.Name} // its path supplies no params any more
-	for _, b := range certainBuckets(c.next.policy.Fallback) {
+	for _, b := range certainBuckets(c.after.Fallback) {
 		c.checkKey(removed, &fallen, b)
 	}
 }
 
-func (c *comparison) compareRoute(before, after *policy.Route) {
-	c.compareFields(after.Name, before, after, harmless{"Buckets": true, "Costs": true, "Global": true}) // see below
+func (c *fileComparison) compareRoute(before, after *policy.Route) {
+	c.compareFields(c.label(after.Name), before, after, harmless{"Buckets": true, "Costs": true, "Global": true}) // see below
 	c.compareBuckets(before, after)
 }
 
 // compareBuckets compares what a request counts in, if it has these routes in the two policies.
-func (c *comparison) compareBuckets(before, after *policy.Route) {
+func (c *fileComparison) compareBuckets(before, after *policy.Route) {
 	for _, listed := range after.Buckets {
 		b := listed.Bucket
 		switch {
@@ -57,9 +64,9 @@ func (c *comparison) compareBuckets(before, after *policy.Route) {
 			c.checkKey(before, after, b)
 		case !lists(before, listed):
 			c.checkKey(before, after, b)
-			c.leaveUnchecked(after.Name, "it now counts in "+b.Name)
+			c.leaveUnchecked(c.label(after.Name), "it now counts in "+b.Name)
 		default:
-			c.compareCost(before, after, b.Name)
+			c.compareCost(before, after, b)
 			if was, _ := c.world.policy.Bucket(b.Name); was.Shadow {
 				c.checkEndOfShadow(before, after, was, b)
 			} else if !containsAll(neededParts(was), neededParts(b)) {
@@ -69,16 +76,41 @@ func (c *comparison) compareBuckets(before, after *policy.Route) {
 	}
 	for _, listed := range before.Buckets {
 		if listed.Condition != "" && !lists(after, listed) {
-			c.invalidates(after.Name, "its condition "+listed.Condition+" is removed")
+			c.invalidates(c.label(after.Name), "its condition "+listed.Condition+" is removed")
 		}
 	}
-	if c.next.policy.Global == nil || c.world.policy.Global == nil {
+	c.warnOfLostUsage(after.Name, before, after)
+	if c.after.Global == nil || c.before.Global == nil {
 		return
 	}
-	c.compareCost(before, after, policy.GlobalBucket)
+	c.compareCost(before, after, c.after.Global)
 	sameList := before.Global == after.Global && slices.EqualFunc(before.Buckets, after.Buckets, isSameEntry)
 	if !sameList && !alwaysInGlobal(before) && !neverInGlobal(after) {
-		c.leaveUnchecked(after.Name, "it may now count in global")
+		c.leaveUnchecked(c.label(after.Name), "it may now count in "+c.after.Global.Name)
+	}
+}
+
+// warnOfLostUsage warns of each reported quota in which the requests of a route stop counting, if they have these routes in the
+// two policies. That refuses nobody, but somebody may bill by the quota. before may be nil.
+func (c *fileComparison) warnOfLostUsage(route string, before, after *policy.Route) {
+	if before == nil {
+		return
+	}
+	for _, listed := range before.Buckets {
+		b, next := listed.Bucket, c.successor(listed.Bucket)
+		if !b.Report || next == nil { // a removed bucket has a line of its own
+			continue
+		}
+		change := ""
+		switch {
+		case !after.Lists(next):
+			change = "it no longer counts in " + b.Name
+		case costOf(before, b) > 0 && costOf(after, next) == 0:
+			change = "its cost in " + b.Name + " falls to 0"
+		default:
+			continue
+		}
+		c.effect.Warnings = appendNew(c.effect.Warnings, c.label(route)+": "+change+", so weir usage will lack its requests")
 	}
 }
 
@@ -91,15 +123,16 @@ func lists(r *policy.Route, entry policy.RouteBucket) bool {
 	return slices.ContainsFunc(r.Buckets, func(own policy.RouteBucket) bool { return isSameEntry(own, entry) })
 }
 
-func (c *comparison) compareCost(before, after *policy.Route, bucket string) {
-	if was, is := costOf(before, bucket), costOf(after, bucket); is > was {
-		c.leaveUnchecked(after.Name, fmt.Sprintf("its cost in %s rises from %s to %s", bucket, english.Number(was), english.Number(is)))
+func (c *fileComparison) compareCost(before, after *policy.Route, b *policy.Bucket) {
+	if was, is := costOf(before, b), costOf(after, b); is > was {
+		cause := fmt.Sprintf("its cost in %s rises from %s to %s", b.Name, english.Number(was), english.Number(is))
+		c.leaveUnchecked(c.label(after.Name), cause)
 	}
 }
 
 // costOf returns the units that a route's requests spend in a bucket, unless they bring a cost.
-func costOf(r *policy.Route, bucket string) int64 {
-	if cost, ok := r.Costs[bucket]; ok {
+func costOf(r *policy.Route, b *policy.Bucket) int64 {
+	if cost, ok := r.CostIn(b); ok {
 		return cost
 	}
 	return 1
@@ -120,7 +153,7 @@ func alwaysInGlobal(r *policy.Route) bool {
 	return r.Global || slices.ContainsFunc(certainBuckets(r), func(b *policy.Bucket) bool { return !b.ExemptFromGlobal })
 }
 
-// neverInGlobal reports whether none do.
+// neverInGlobal reports whether no request of a route counts in the global bucket, whatever its conditions are.
 func neverInGlobal(r *policy.Route) bool {
 	if r.Global || slices.ContainsFunc(r.Buckets, func(l policy.RouteBucket) bool { return !l.Bucket.ExemptFromGlobal }) {
 		return false
@@ -129,13 +162,13 @@ func neverInGlobal(r *policy.Route) bool {
 }
 
 // checkKey notes the parts of a bucket's key that valid requests of a route may lack today.
-func (c *comparison) checkKey(before, r *policy.Route, b *policy.Bucket) {
+func (c *fileComparison) checkKey(before, r *policy.Route, b *policy.Bucket) {
 	if b.Shadow { // it skips requests that lack its key
 		return
 	}
 	for part, isInPath := range c.missingParts(before, r, b) {
 		if !isInPath {
-			c.invalidates(r.Name, describeNeed(part, b.Name))
+			c.invalidates(c.label(r.Name), describeNeed(part, b.Name))
 			return
 		}
 		c.warnOfNaming(r.Name, part, b.Name)
@@ -146,13 +179,14 @@ func describeNeed(parts, buckets string) string {
 	return fmt.Sprintf("its requests now need %s for %s, unless that is optional", parts, buckets)
 }
 
-func (c *comparison) warnOfNaming(routes, parts, buckets string) {
-	warning := fmt.Sprintf("%s: requests that name this route instead of a path must send %s for %s", routes, parts, buckets)
+func (c *fileComparison) warnOfNaming(routes, parts, buckets string) {
+	warning := fmt.Sprintf("%s: requests that name this route instead of a path must send %s for %s",
+		c.label(routes), parts, buckets)
 	c.effect.Warnings = appendNew(c.effect.Warnings, warning)
 }
 
 // missingParts yields the parts of a bucket's key that valid requests of a route may lack today, and whether its path has them.
-func (c *comparison) missingParts(before, r *policy.Route, b *policy.Bucket) iter.Seq2[string, bool] {
+func (c *fileComparison) missingParts(before, r *policy.Route, b *policy.Bucket) iter.Seq2[string, bool] {
 	required := c.requiredParts(before)
 	return func(yield func(part string, isInPath bool) bool) {
 		for _, part := range neededOn(r, b) {
@@ -170,7 +204,7 @@ func (c *comparison) missingParts(before, r *policy.Route, b *policy.Bucket) ite
 }
 
 // proxySends reports whether the node is inside a proxy, all of whose requests have a part.
-func (c *comparison) proxySends(part string, isInPath bool) bool {
+func (c *fileComparison) proxySends(part string, isInPath bool) bool {
 	if part == "params."+apikey.Param && c.engine.HashesKeys() {
 		return true
 	}
@@ -189,9 +223,9 @@ func neededOn(r *policy.Route, b *policy.Bucket) []string {
 }
 
 // requiredParts returns what each valid request of a route has, under the policy in force.
-func (c *comparison) requiredParts(r *policy.Route) (parts []string) {
+func (c *fileComparison) requiredParts(r *policy.Route) (parts []string) {
 	buckets := certainBuckets(r)
-	if global := c.world.policy.Global; global != nil && alwaysInGlobal(r) {
+	if global := c.before.Global; global != nil && alwaysInGlobal(r) {
 		buckets = append(buckets, global)
 	}
 	for _, other := range buckets {

@@ -9,7 +9,8 @@ import (
 	"weir/policy"
 )
 
-// doubts has the routes whose requests may lack the key of a bucket that leaves shadow mode. They share one line.
+// doubts collects the routes whose requests may lack a part of the key of a bucket that leaves shadow mode, with those parts
+// and buckets. Each such route is a doubt. All of them share one line of the preview.
 type doubts struct {
 	routes, parts, buckets []string
 }
@@ -29,24 +30,22 @@ func appendOnce(list []string, name string) []string {
 
 // endings has the doubts about the end of shadow mode.
 type endings struct {
-	ask     func() map[engine.Trial]engine.Seen
-	seen    map[engine.Trial]engine.Seen // nil until it is needed
-	lacking []string                     // routes with requests that shadow mode has skipped
+	trials func() map[engine.Trial]engine.Seen // trials returns what shadow mode has seen on all nodes. It asks the other nodes only once.
+	// lacking has the routes with requests that shadow mode has skipped, because they lacked the key.
+	lacking []string
 
-	ofAll     doubts
-	ofNamings doubts // of requests that name the route, whose path would have the param
+	ofAll     doubts // ofAll has the doubts that concern any request of a route.
+	ofNamings doubts // ofNamings has the doubts that concern only requests which name the route, because a path would have the param.
 }
 
-// checkEndOfShadow is checkKey for a bucket that the route has in shadow mode today. That has shown what its requests send.
-func (c *comparison) checkEndOfShadow(before, r *policy.Route, was, b *policy.Bucket) {
+// checkEndOfShadow is checkKey for a bucket that the route has in shadow mode today. Shadow mode has seen whether the route's
+// requests send the bucket's key.
+func (c *fileComparison) checkEndOfShadow(before, r *policy.Route, was, b *policy.Bucket) {
 	if b.Shadow {
 		return
 	}
 	e := &c.endings
-	if e.seen == nil {
-		e.seen = e.ask()
-	}
-	seen := e.seen[engine.Trial{Route: before.Name, Bucket: b.Name}]
+	seen := e.trials()[engine.Trial{Route: before.Name, Bucket: b.Name, Namespace: c.before.Name}]
 	for part, isInPath := range c.missingParts(before, r, b) {
 		wasTried := before.Name == r.Name && slices.Contains(neededOn(before, was), part)
 		switch {
@@ -64,7 +63,7 @@ func (c *comparison) checkEndOfShadow(before, r *policy.Route, was, b *policy.Bu
 }
 
 // listEndings notes the doubts that checkEndOfShadow has found.
-func (c *comparison) listEndings() {
+func (c *fileComparison) listEndings() {
 	if d := &c.endings.ofNamings; len(d.routes) > 0 {
 		c.warnOfNaming(listFew(d.routes), listFew(d.parts), listFew(d.buckets))
 	}
@@ -79,7 +78,7 @@ func (c *comparison) listEndings() {
 	if lacking := c.endings.lacking; len(lacking) > 0 {
 		cause += "; shadow mode has skipped requests of " + listFew(lacking)
 	}
-	c.invalidates(listFew(d.routes), cause)
+	c.invalidates(c.label(listFew(d.routes)), cause)
 }
 
 // listFew lists the first three names, and counts the others.

@@ -19,6 +19,7 @@ buckets:
   monthly: {limit: 5000, period: month, counts: cost, key: [params.org], report: true}
   hooks: {limit: 10, window: 1m, key: [params.org], exempt_from_global: true, block_for: 1m, exempt: [192.0.2.0/24]}
   spare: {limit: 10, window: 1m}
+  exports: {limit: 2, hold: 5m, wait: 30s}
 routes:
   GET /orgs/:org/search: [{monthly: 10}, spare]
   POST /hooks: [hooks]
@@ -66,6 +67,8 @@ func TestPreviewListsEachEditThatIsNotKnownToBeHarmless(t *testing.T) {
 		{[]string{"  spare: {limit: 10, window: 1m}\n", "", ", spare]", "]", "[spare]", "[global]"}, "spare: the bucket is removed, so requests that name it get 400"},
 		{[]string{", exempt_from_global: true", ""}, "hooks: exempt_from_global changes"},
 		{[]string{"192.0.2.0/24", "192.0.2.0/25"}, "hooks: exempt changes"},
+		{[]string{"wait: 30s", "wait: 5s"}, "exports: wait changes"},
+		{[]string{"wait: 30s", "wait: 30s, queue: 3"}, "exports: queue changes"},
 		{[]string{"block_for: 1m", "block_for: 1h"}, "hooks: block_for changes"},
 		{[]string{"counts: cost", "counts: costs.tokens"}, "monthly: counts changes"},
 		{[]string{", report: true", ""}, "monthly: report changes"},

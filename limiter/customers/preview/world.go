@@ -16,20 +16,17 @@ type world struct {
 	overrides *override.Draft
 }
 
-// BucketsOf returns all buckets of a policy, with the global one.
+// BucketsOf returns all buckets of a policy, followed by the global ones.
 func BucketsOf(p *policy.Policy) []*policy.Bucket {
-	if p.Global == nil {
-		return p.Buckets
-	}
-	return append(slices.Clip(p.Buckets), p.Global)
+	return append(slices.Clip(p.Buckets), p.Globals()...)
 }
 
-// RoutesOf returns all routes of a policy, with "*".
-func RoutesOf(p *policy.Policy) []*policy.Route {
-	if p.Fallback == nil {
-		return p.Routes
+// routesCountingIn returns the routes of all namespaces whose requests can count in a bucket.
+func routesCountingIn(p *policy.Policy, b *policy.Bucket) (routes []*policy.Route) {
+	for ns := range p.CountingIn(b) {
+		routes = append(routes, ns.AllRoutes()...)
 	}
-	return append(slices.Clip(p.Routes), p.Fallback)
+	return routes
 }
 
 // countsBy reports whether a bucket's key has the param, or the account if the param is "".
@@ -50,7 +47,7 @@ func claimOf(b *policy.Bucket, flags ...string) policy.Claim {
 type limit struct {
 	policy.CustomerLimit
 	enforced   bool
-	hasPenalty bool // its bucket has block_for
+	hasPenalty bool // hasPenalty is true if the limit's bucket has block_for.
 }
 
 // limitOf returns the limit of some subjects in a bucket of the world. A nil bucket has none.
@@ -70,7 +67,8 @@ func (w world) limitOf(b *policy.Bucket, claim policy.Claim, subjects []override
 // limitOfRule returns the limit of an operation's rule in the world.
 func (w world) limitOfRule(r *policy.OperationRule) limit {
 	own := policy.CustomerLimit{Rule: r.Rule, Limit: r.Rule.Limit(), Window: r.Window()}
-	return limit{CustomerLimit: own, enforced: !w.policy.Switches.TurnOff(r) && !w.policy.TestMode}
+	ns := w.policy.NamespaceOfRule(r)
+	return limit{CustomerLimit: own, enforced: !ns.Switches.TurnOff(r) && !ns.TestMode}
 }
 
 // canRefuse reports whether the limit ever refuses a request.
@@ -110,11 +108,11 @@ func (l *limit) isStricter(other *limit) bool {
 
 // content is what a counter holds. The zero content is empty.
 type content struct {
-	units  int64         // unless the bucket drains
-	drains time.Duration // until it is empty, if it does
-	window time.Duration // to which drains refers
+	units  int64         // units is the count of a bucket that does not drain.
+	drains time.Duration // drains is the time until a bucket that drains is empty.
+	window time.Duration // window is the window to which drains refers.
 
-	penaltyEnd time.Time // of block_for; zero if no penalty lasts
+	penaltyEnd time.Time // penaltyEnd is the end of the penalty of block_for. It is zero if no penalty lasts.
 }
 
 func (c content) isEmpty() bool { return c.units == 0 && c.drains == 0 }

@@ -7,8 +7,10 @@ import (
 	"slices"
 )
 
+// head is the encoded form of the fields of a [sheet]. Words is the number of words that follow it.
+//
 // The encoded sheets follow each other up to the end of the data. Each is its head, and then its words. All integers are
-// big-endian.
+// big-endian. A supplement may come before them, see supplement.go.
 type head struct {
 	Group  Group
 	Bits   uint8
@@ -22,12 +24,14 @@ type head struct {
 
 const (
 	chunkWords = 4096
-	maxBits    = 50 // no limit with its debt has more, and the sum of all sheets does not overflow
+	// maxBits bounds the bits of a decoded sheet. No limit with its debt has more, and the sum of all parts of all sheets does
+	// not overflow.
+	maxBits = 49
 )
 
 var errMalformed = errors.New("malformed sheet")
 
-// TakeChanged reports whether a sheet has counted units since the last call.
+// TakeChanged reports whether a sheet has counted or given back units since the last call.
 func (s *Sketch) TakeChanged() (changed bool) {
 	for _, h := range s.all() {
 		changed = h.changed.Swap(false) || changed
@@ -35,10 +39,15 @@ func (s *Sketch) TakeChanged() (changed bool) {
 	return changed
 }
 
-// Encode writes the sheets. It may miss concurrent units.
+// Encode writes the sheets and their credits. It may miss concurrent changes, but no unit that was counted before the call.
 func (s *Sketch) Encode(w io.Writer) error {
+	sheets := s.all()
+	// The credits are read before the cells. A later credit could be for units that the saved cells lack.
+	if err := encodeSupplement(w, sheets); err != nil {
+		return err
+	}
 	var buffer []byte
-	for _, h := range s.all() {
+	for _, h := range sheets {
 		d := head{h.group, h.bits, h.limit.Load(), h.step, h.until, h.needed.Load(), h.salt, int64(len(h.words))}
 		if err := binary.Write(w, binary.BigEndian, d); err != nil {
 			return err
@@ -61,15 +70,24 @@ func (s *Sketch) Encode(w io.Writer) error {
 func (s *Sketch) Decode(r io.Reader, size, shift int64) error {
 	rest := &io.LimitedReader{R: r, N: size}
 	var sheets []*sheet
+	var extra supplement
 	for rest.N > 0 && len(sheets) < maxSheets {
 		h, err := decodeSheet(rest)
 		if err != nil {
 			return err
 		}
+		if h.group == supplementGroup {
+			if err := extra.read(h.words); err != nil {
+				return err
+			}
+			continue
+		}
 		h.until += shift
 		h.needed.Add(shift)
+		s.resumeGrowth(h)
 		sheets = append(sheets, h)
 	}
+	extra.complete(sheets, newCreditTable(s.creditWords))
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.publish(sheets)
@@ -84,7 +102,7 @@ func decodeSheet(r *io.LimitedReader) (*sheet, error) {
 	if d.Bits < 1 || d.Bits > maxBits || d.Words < 1 || d.Words > r.N/8 {
 		return nil, errMalformed
 	}
-	h := newSheet(Class{d.Group, d.Bits, d.Limit}, d.Step, d.Until, d.Words)
+	h := newSheet(Class{Group: d.Group, bits: d.Bits, limit: d.Limit}, d.Step, d.Until, d.Words)
 	h.salt = d.Salt
 	h.needed.Store(d.Needed)
 	buffer := make([]byte, 8*min(d.Words, chunkWords))

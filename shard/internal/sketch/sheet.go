@@ -6,21 +6,56 @@ import (
 	"sync/atomic"
 )
 
-const cellsOfKey = 3
+// A cell is only as large as its limit needs, but a charge can exceed the limit, and a refund may follow. So a key's count has
+// several parts, each with three cells of its own. Units spill into the next part only once the cells of the last are full,
+// so the usual key uses one part. Beyond the last part, a count is clipped.
+
+const (
+	// cellsOfKey is the number of cells that a key has in each part of its count.
+	cellsOfKey = 3
+	// maxParts bounds the cells that a single charge can fill.
+	maxParts = 8
+	// odd is the factor of all hashes.
+	odd = 0x9E3779B97F4A7C15
+)
 
 // sheet has the units of a group that return at one instant, under limits with the same number of bits.
 type sheet struct {
 	group Group
-	bits  uint8
-	width uint8 // of a cell: 1, 2, 4 and so on
-	step  int64 // see [Group.step]
+	// bits is the number of bits of the highest count that fits into one part.
+	bits uint8
+	// width is the number of bits that a cell takes: bits, rounded up to a power of two.
+	width uint8
+	// step is the time between the ends of two such sheets, in nanoseconds. until was a multiple of it when the sheet was opened.
+	step int64
+	// until is the instant at which all units of the sheet return, on the clock of the callers.
 	until int64
-	salt  uint64 // so that nobody can choose keys that share the cells of another
+	// salt is a random part of each hash, so that nobody can choose keys that share the cells of another key.
+	salt uint64
 
-	limit   atomic.Uint32 // the lowest under which it has counted
-	needed  atomic.Int64  // when its last unit has had its life; before until
-	changed atomic.Bool   // since the last call of [Sketch.TakeChanged]
-	words   []atomic.Uint64
+	// limit is the lowest limit under which the sheet has counted.
+	limit atomic.Uint32
+	// needed is the instant at which the life of the last unit ends, so that a sweep may free the sheet. It is before until.
+	needed atomic.Int64
+	// changed says that the sheet has counted or given back units since the last call of [Sketch.TakeChanged].
+	changed atomic.Bool
+	// words holds the cells, side by side.
+	words []atomic.Uint64
+
+	// credits has the units that keys have given back. All sheets of a sketch share it.
+	credits *creditTable
+	// displacedCredits is the number of this sheet's credits that others have displaced.
+	displacedCredits atomic.Uint64
+
+	// hasSpilled says that some count has exceeded its first part. Until then, the further parts could only add false units.
+	hasSpilled atomic.Bool
+	// isForeign says that the sheet comes from a file without a supplement, whose writer has clipped each count to one part.
+	isForeign bool
+
+	// isSmall says that a further sheet follows once this one is spent, see growth.go.
+	isSmall bool
+	// usedCells is the number of cells above 0, and sumOfCells is their sum. Both stay 0 unless the sheet is small.
+	usedCells, sumOfCells atomic.Uint64
 }
 
 func newSheet(class Class, step, until, words int64) *sheet {
@@ -30,41 +65,98 @@ func newSheet(class Class, step, until, words int64) *sheet {
 	return h
 }
 
+// countsFor reports whether the sheet has units that count for a class, and that return after an instant.
+func (h *sheet) countsFor(class Class, after int64) bool {
+	return h.until > after && h.bits <= class.bits
+}
+
+// most returns the units that fit into one part of a count.
+func (h *sheet) most() uint64 { return 1<<h.bits - 1 }
+
+// ceiling returns the highest count that a key can have.
+func (h *sheet) ceiling() uint64 {
+	if h.isForeign {
+		return h.most()
+	}
+	return maxParts * h.most()
+}
+
 // mask has the bits of a cell.
 func (h *sheet) mask() uint64 { return 1<<h.width - 1 }
 
 // cell returns where the nth cell of a key is. Files hold the cells, so the function must not change.
 func (h *sheet) cell(key, n uint64) (word *atomic.Uint64, shift uint64) {
-	const odd = 0x9E3779B97F4A7C15
 	x := (key ^ h.salt + n*odd) * odd
 	x = (x ^ x>>32) * odd
 	bit, _ := bits.Mul64((x^x>>32)*odd, uint64(len(h.words))*64)
 	return &h.words[bit/64], bit % 64 &^ uint64(h.width-1)
 }
 
-func (h *sheet) count(key uint64) uint64 {
-	least := h.mask()
+// count returns the sum of a key's parts, up to the first that is not full.
+func (h *sheet) count(key uint64) (count uint64) {
+	for part := range uint64(maxParts) {
+		units := h.countPart(key, part)
+		count += units
+		if units < h.most() || !h.hasSpilled.Load() {
+			break
+		}
+	}
+	return count
+}
+
+// countPart returns the least of the cells of one part of a key's count.
+func (h *sheet) countPart(key, part uint64) uint64 {
+	least := h.most()
 	for n := uint64(0); n < cellsOfKey && least > 0; n++ {
-		word, shift := h.cell(key, n)
+		word, shift := h.cell(key, part*cellsOfKey+n)
 		least = min(least, word.Load()>>shift&h.mask())
 	}
 	return least
 }
 
-func (h *sheet) add(key, units uint64) {
-	count := min(h.count(key)+units, 1<<h.bits-1)
-	for n := range uint64(cellsOfKey) {
-		word, shift := h.cell(key, n)
-		for w := word.Load(); w>>shift&h.mask() < count; w = word.Load() {
-			word.CompareAndSwap(w, w&^(h.mask()<<shift)|count<<shift)
+// add counts units of a key. They spend its credit before they raise any cell.
+func (h *sheet) add(class Class, key, units uint64) {
+	units -= h.spendCredit(key, units)
+	count := min(h.count(key)+units, h.ceiling())
+	if class.lacksRefunds {
+		count = min(count, h.most())
+	}
+	if count > h.most() {
+		h.hasSpilled.Store(true)
+	}
+	for part := uint64(0); count > 0; part++ {
+		inPart := min(count, h.most())
+		for n := range uint64(cellsOfKey) {
+			h.raise(key, part*cellsOfKey+n, inPart)
+		}
+		count -= inPart
+	}
+	h.noteChange()
+}
+
+// raise raises the nth cell of a key to at least that count.
+func (h *sheet) raise(key, n, count uint64) {
+	word, shift := h.cell(key, n)
+	for {
+		w := word.Load()
+		before := w >> shift & h.mask()
+		if before >= count {
+			return
+		}
+		if word.CompareAndSwap(w, w&^(h.mask()<<shift)|count<<shift) {
+			h.noteRise(before, count)
+			return
 		}
 	}
+}
+
+func (h *sheet) noteChange() {
 	if !h.changed.Load() { // else concurrent calls would all write to one cache line
 		h.changed.Store(true)
 	}
 }
 
-// note notes the limit of new units, and the end of their life.
+// note lowers the sheet's limit to that of new units, and keeps the sheet until the end of their life.
 func (h *sheet) note(limit uint32, end int64) {
 	for latest := h.needed.Load(); end > latest; latest = h.needed.Load() {
 		h.needed.CompareAndSwap(latest, end)

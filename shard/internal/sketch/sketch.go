@@ -5,12 +5,12 @@
 // that are below the new count. Nothing lowers a cell, so no flood erases a count. A sheet is dropped whole, so the units
 // of a long flood do not pile up either.
 //
-// A new sheet gets one part in n+4 of the free memory, if n others exist. So sheets need no plan: a few get much, and
-// the sixtieth still gets enough for a quiet rule.
+// growth.go says how the sheets share the memory, and credits.go how a key gets units back.
 package sketch
 
 import (
 	"cmp"
+	"iter"
 	"maps"
 	"math"
 	"math/bits"
@@ -22,18 +22,18 @@ import (
 
 const (
 	maxSheets = 1024
-	minWords  = 64 // of a sheet, even if no memory is free
 
-	// wordTime bounds a sheet to a word for so many nanoseconds of its life. No flood is fast enough to need more, and
-	// short windows would otherwise keep the garbage collector busy.
-	wordTime = 16_000
+	// creditShare is the part of the memory that belongs to the credits: one in so many.
+	creditShare = 9
 )
 
 // Group names the keys that share sheets. A flood in one group leaves the counts of the others alone. Files hold its
 // numbers.
 type Group struct {
-	Family uint8 // up to the caller
-	Octave uint8 // the bits of the window, so that the number of groups has a bound
+	// Family is any number by which the caller keeps keys apart.
+	Family uint8
+	// Octave is the number of bits of the window. Similar windows share a group, so that the number of groups has a bound.
+	Octave uint8
 }
 
 // GroupOf returns the group of a family's keys with that window.
@@ -44,34 +44,67 @@ func GroupOf(family uint8, window time.Duration) Group {
 // Class is what a sketch needs to know about the rule of a key.
 type Class struct {
 	Group
-	bits  uint8  // of the highest count that matters
-	limit uint32 // only for [Sketch.WrongShare]
+	// bits is the number of bits of the highest count that matters.
+	bits uint8
+	// lacksRefunds says that the keys never get a refund, so that a count need not exceed its first part.
+	lacksRefunds bool
+	// limit is the count at which keys are refused. No count depends on it, only the growth and the errors of the sketch.
+	limit uint32
 }
 
 // NewClass returns the class of keys that are refused at a limit, and whose counts matter up to most.
 func NewClass(group Group, limit, most int64) Class {
-	return Class{group, uint8(bits.Len64(uint64(most))), uint32(min(limit, math.MaxUint32))}
+	return Class{Group: group, bits: uint8(bits.Len64(uint64(most))), limit: uint32(min(limit, math.MaxUint32))}
 }
 
-// Sketch is safe for concurrent use, and reading it takes no lock. Calls of Add for the same key must not overlap.
-type Sketch struct {
-	words int64 // in all sheets together
+// WithoutRefunds returns the class for a family that never gets a refund. Its units beyond the highest count that matters then
+// take no cells.
+func (c Class) WithoutRefunds() Class {
+	c.lacksRefunds = true
+	return c
+}
 
-	mu     sync.Mutex // serializes changes of groups
+// Sketch holds the sheets of all groups. It is safe for concurrent use, and reading it takes no lock until a key has a
+// credit. Calls that change the same key must not overlap.
+type Sketch struct {
+	// words is about the most memory that all sheets take together, in 64-bit words.
+	words int64
+	// creditWords is the same bound for the credits.
+	creditWords int64
+
+	// mu serializes the changes of groups. Readers take no lock.
+	mu sync.Mutex
+	// groups is nil while there is no sheet.
 	groups atomic.Pointer[groups]
 }
 
-// groups has the sheets of each group, the latest first. It never changes once it is published.
+// groups has the sheets of each group, the latest first. Of those that end together, the newest is first. It never
+// changes once it is published.
 type groups map[Group][]*sheet
 
 // SetSize sets about how many bytes the sketch takes at most. It takes none while it is idle. Call it before any other method.
-func (s *Sketch) SetSize(bytes int64) { s.words = bytes / 8 }
+func (s *Sketch) SetSize(bytes int64) {
+	s.creditWords = bytes / 8 / creditShare
+	s.words = bytes/8 - s.creditWords
+}
 
 // Idle reports whether there is no sheet.
 func (s *Sketch) Idle() bool { return s.groups.Load() == nil }
 
 // Has reports whether the group has a sheet.
 func (s *Sketch) Has(group Group) bool { return len(s.load()[group]) > 0 }
+
+// Siblings yields the class in each other group of its family that has a sheet.
+func (s *Sketch) Siblings(class Class) iter.Seq[Class] {
+	return func(yield func(Class) bool) {
+		for group := range s.load() {
+			isSibling := group.Family == class.Family && group != class.Group
+			if isSibling && !yield(Class{group, class.bits, class.lacksRefunds, class.limit}) {
+				return
+			}
+		}
+	}
+}
 
 func (s *Sketch) load() groups {
 	if g := s.groups.Load(); g != nil {
@@ -88,10 +121,10 @@ func (s *Sketch) all() []*sheet { return slices.Concat(slices.Collect(maps.Value
 // high costs would exhaust all small limits.
 func (s *Sketch) Count(class Class, key uint64, after, most int64) (units, until int64) {
 	for _, h := range s.load()[class.Group] {
-		if h.until <= after || h.bits > class.bits {
+		if !h.countsFor(class, after) {
 			continue
 		}
-		units += int64(h.count(key))
+		units += int64(h.units(key))
 		if units > most {
 			until = max(until, h.until)
 		}
@@ -103,13 +136,13 @@ func (s *Sketch) Count(class Class, key uint64, after, most int64) (units, until
 // that needs a new sheet, and there are too many.
 func (s *Sketch) Add(class Class, key uint64, units, now, life int64) bool {
 	h := s.find(class, now, life)
-	if h == nil {
+	if !h.takesUnits() {
 		h = s.open(class, now, life)
 	}
 	if h == nil {
 		return false
 	}
-	h.add(key, uint64(units))
+	h.add(class, key, uint64(units))
 	h.note(class.limit, now+life)
 	return true
 }
@@ -124,31 +157,12 @@ func (g Group) step(life int64) int64 {
 	return 1 << (max(bits.Len64(uint64(life)), int(g.Octave), 2) - 2)
 }
 
-func (s *Sketch) find(class Class, now, life int64) *sheet {
-	for _, h := range s.load()[class.Group] {
-		late := h.until - (now + life)
-		if h.bits == class.bits && 0 < late && late <= class.step(life) {
-			return h
-		}
+// creditsOf returns the credits that the sheets share, or new ones if there is no sheet.
+func (s *Sketch) creditsOf(sheets []*sheet) *creditTable {
+	if len(sheets) == 0 {
+		return newCreditTable(s.creditWords)
 	}
-	return nil
-}
-
-func (s *Sketch) open(class Class, now, life int64) *sheet {
-	s.Sweep(now)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	sheets := s.all()
-	if h := s.find(class, now, life); h != nil || len(sheets) >= maxSheets {
-		return h
-	}
-	step := class.step(life)
-	until := (now+life)/step*step + step
-	share := (s.words - wordsOf(sheets)) / int64(len(sheets)+4)
-	h := newSheet(class, step, until, max(min(share, (until-now)/wordTime), minWords))
-	h.needed.Store(now + life)
-	s.publish(append(sheets, h))
-	return h
+	return sheets[0].credits
 }
 
 func wordsOf(sheets []*sheet) (words int64) {
@@ -186,7 +200,8 @@ func (s *Sketch) publish(sheets []*sheet) {
 		s.groups.Store(nil)
 		return
 	}
-	slices.SortFunc(sheets, func(a, b *sheet) int { return cmp.Compare(b.until, a.until) })
+	slices.SortStableFunc(sheets, func(a, b *sheet) int { return cmp.Compare(b.until, a.until) })
+	sheets[0].credits.serve(sheets)
 	next := make(groups)
 	for _, h := range sheets {
 		next[h.group] = append(next[h.group], h)
@@ -194,31 +209,9 @@ func (s *Sketch) publish(sheets []*sheet) {
 	s.groups.Store(&next)
 }
 
-// Bytes returns the memory that the sheets take.
-func (s *Sketch) Bytes() int64 { return 8 * wordsOf(s.all()) }
-
-// WrongShare returns the share of unused keys that seem to have reached their limit, under the rule where that is highest.
-// It tries a sample of keys.
-func (s *Sketch) WrongShare(now int64) float64 {
-	const sample = 2000
-	tried := make(map[Class]bool)
-	most := 0
-	for _, h := range s.all() {
-		class := Class{h.group, h.bits, h.limit.Load()}
-		if !tried[class] {
-			tried[class] = true
-			most = max(most, s.exhausted(class, sample, now))
-		}
-	}
-	return float64(most) / sample
-}
-
-// exhausted returns how many of the first keys have reached the limit.
-func (s *Sketch) exhausted(class Class, keys uint64, now int64) (n int) {
-	for key := range keys {
-		if units, _ := s.Count(class, key, now, 0); units >= int64(class.limit) {
-			n++
-		}
-	}
-	return n
+// Bytes returns the memory that the sheets and their credits take.
+func (s *Sketch) Bytes() int64 {
+	sheets := s.all()
+	rows := s.creditsOf(sheets).allRows()
+	return 8 * (wordsOf(sheets) + int64(len(rows))*rowWords)
 }

@@ -63,14 +63,14 @@ func TestNumberOfSheetsHasABound(t *testing.T) {
 }
 
 // One bit for each cell is a Bloom filter, whose share of false hits is known.
-func TestWrongShareIsThatOfNewKeys(t *testing.T) {
+func TestExhaustedShareIsThatOfNewKeys(t *testing.T) {
 	const cells = 1 << 16
-	s, class := sized(4*cells/8), NewClass(GroupOf(0, time.Hour), 1, 1)
+	s, class := sized(3*cells/8*9/8), NewClass(GroupOf(0, time.Hour), 1, 1) // too small for small sheets
 	for key := range uint64(cells / 3) {
 		s.Add(class, 1<<40+2*key, 1, start, int64(time.Hour))
 	}
 	want := math.Pow(1-1/math.E, cellsOfKey)
-	if got := s.WrongShare(start); math.Abs(got-want) > 0.07 { // seven standard deviations
+	if got := s.Errors(start).Exhausted; math.Abs(got-want) > 0.07 { // seven standard deviations
 		t.Errorf("got %.3f, want %.3f", got, want)
 	}
 }
@@ -78,6 +78,7 @@ func TestWrongShareIsThatOfNewKeys(t *testing.T) {
 func FuzzDecode(f *testing.F) {
 	s, class := sized(0), NewClass(GroupOf(1, time.Hour), 5, 5)
 	s.Add(class, 1, 2, start, int64(time.Hour))
+	s.Refund(class, 1, 1, start)
 	var saved bytes.Buffer
 	if err := s.Encode(&saved); err != nil {
 		f.Fatal(err)
@@ -89,10 +90,11 @@ func FuzzDecode(f *testing.F) {
 		if s.Decode(bytes.NewReader(data), int64(len(data)), 0) != nil && !s.Idle() {
 			t.Error("an error has left sheets")
 		}
-		if s.Bytes() > int64(len(data)) {
+		if s.Bytes() > int64(len(data))+8*minRows*rowWords {
 			t.Errorf("%d bytes", s.Bytes())
 		}
 		s.Add(class, 1, 2, start, int64(time.Hour))
-		s.WrongShare(start)
+		s.Refund(class, 1, 1, start)
+		s.Errors(start)
 	})
 }

@@ -21,11 +21,14 @@ type Call struct {
 	Answer       []byte
 }
 
-// Find returns the operation for a method and a path, or nil. GET includes HEAD.
+var namespacePrefix = regexp.MustCompile(`^/ns/[^/]*/`)
+
+// Find returns the operation for a method and a path, or nil. GET includes HEAD, and the path may begin with /ns/NAME.
 func (d *Document) Find(method, path string) *Operation {
 	if method == http.MethodHead {
 		method = http.MethodGet
 	}
+	path = namespacePrefix.ReplaceAllString(path, "/")
 	last := strings.LastIndexByte(path, '/') + 1
 	var found *Operation
 	for _, o := range d.Operations {

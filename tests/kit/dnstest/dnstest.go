@@ -1,4 +1,6 @@
 // Package dnstest is a small DNS server for tests. It answers queries for A and AAAA records over UDP, and fails on demand.
+//
+// The tests of the Go client use this package, so it imports only the standard library.
 package dnstest
 
 import (
@@ -10,8 +12,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-
-	"golang.org/x/net/dns/dnsmessage"
 )
 
 // Mode says how a server treats queries.
@@ -101,50 +101,31 @@ func (s *Server) serve() {
 		if err != nil {
 			return
 		}
-		var query dnsmessage.Message
-		if query.Unpack(packet[:n]) != nil || len(query.Questions) != 1 {
+		q, ok := parseQuery(packet[:n])
+		if !ok {
 			continue
 		}
-		reply := s.reply(query.ID, query.Questions[0])
-		if reply == nil {
-			continue
-		}
-		if packed, err := reply.Pack(); err == nil {
-			_, _ = s.conn.WriteTo(packed, client) // the client asks again
+		if reply := s.reply(q); reply != nil {
+			_, _ = s.conn.WriteTo(reply, client) // the client asks again
 		}
 	}
 }
 
-// reply returns the reply to a question, or nil if the server is silent. Records have a TTL of 0, so that no resolver keeps them.
-func (s *Server) reply(id uint16, q dnsmessage.Question) *dnsmessage.Message {
-	name := canonical(q.Name.String())
+// reply returns the reply to a query, or nil if the server is silent.
+func (s *Server) reply(q query) []byte {
+	name := canonical(q.name)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.queries[name]++
-	m := &dnsmessage.Message{
-		Header:    dnsmessage.Header{ID: id, Response: true, Authoritative: true, RecursionDesired: true, RecursionAvailable: true},
-		Questions: []dnsmessage.Question{q},
-	}
 	switch {
 	case s.mode == Silent:
 		return nil
 	case s.mode == ServFail:
-		m.RCode = dnsmessage.RCodeServerFailure
-		return m
+		return q.reply(codeServFail, nil)
 	case s.mode == NXDomain || len(s.records[name]) == 0:
-		m.RCode = dnsmessage.RCodeNameError
-		return m
+		return q.reply(codeNXDomain, nil)
 	}
-	header := dnsmessage.ResourceHeader{Name: q.Name, Class: dnsmessage.ClassINET}
-	for _, ip := range s.records[name] {
-		switch {
-		case q.Type == dnsmessage.TypeA && ip.Is4():
-			m.Answers = append(m.Answers, dnsmessage.Resource{Header: header, Body: &dnsmessage.AResource{A: ip.As4()}})
-		case q.Type == dnsmessage.TypeAAAA && ip.Is6():
-			m.Answers = append(m.Answers, dnsmessage.Resource{Header: header, Body: &dnsmessage.AAAAResource{AAAA: ip.As16()}})
-		}
-	}
-	return m
+	return q.reply(codeSuccess, s.records[name])
 }
 
 // FailingZone turns the replies about cluster.test into SERVFAIL on demand.
@@ -156,7 +137,7 @@ type FailingZone struct {
 // WriteTo implements net.PacketConn.
 func (z FailingZone) WriteTo(reply []byte, to net.Addr) (int, error) {
 	if z.Fails.Load() && bytes.Contains(reply, []byte("cluster")) {
-		reply[3] = reply[3]&0xf0 | 2 // RCODE
+		reply[3] = reply[3]&0xf0 | codeServFail
 	}
 	return z.PacketConn.WriteTo(reply, to)
 }

@@ -11,6 +11,7 @@ import (
 	"os"
 	"slices"
 	"testing"
+	"time"
 )
 
 // Variable is the name of the environment variable.
@@ -51,6 +52,15 @@ func Gate(t testing.TB) {
 
 // Gating reports whether the tests of the gate run.
 func Gating() bool { return atLeast("gate") }
+
+// Patience returns how long a test waits for something that must happen. The bound only ends a hang, so no slow machine may
+// reach it. The gate needs more, because it runs eight tests at once whose programs, such as a JVM, each keep a core busy.
+func Patience() time.Duration {
+	if Gating() {
+		return 10 * time.Minute
+	}
+	return 3 * time.Minute
+}
 
 // Repetition marks a long test or case that repeats the subject of another, as with a further size, seed or release.
 func Repetition(t testing.TB) {

@@ -21,6 +21,7 @@ import (
 	"weir/cluster"
 	"weir/internal/admission"
 	"weir/internal/socket"
+	"weir/internal/tokens"
 	"weir/limiter"
 	"weir/policy"
 	"weir/policy/file"
@@ -34,7 +35,6 @@ import (
 type Front interface {
 	Serve(api, admin net.Listener)
 	SetReady()
-	SetTokens(file []byte) error
 	Drain()
 	Close(ctx context.Context) error
 }
@@ -128,6 +128,9 @@ type Node struct {
 	API     string // addresses
 	Admin   string
 	Client  *http.Client
+
+	// Tokens is the set that the front checks. As in the daemon, the front only reads it.
+	Tokens tokens.Set
 
 	ReloadPolicy func() ([]file.Problem, error) // default: there is no file
 

@@ -24,10 +24,10 @@ const (
 // SomeTokens is a file of tokens with a comment and uneven spaces.
 const SomeTokens = "# the tokens\n\ndecide " + DecideToken + "\r\n\tmetrics   " + MetricsToken + "\nadmin " + AdminToken
 
-// SetTokens gives the front a file of tokens.
+// SetTokens loads a file of tokens, which callers need from then on.
 func (n *Node) SetTokens(file string) {
 	n.T.Helper()
-	if err := n.Front.SetTokens([]byte(file)); err != nil {
+	if err := n.Tokens.Load([]byte(file)); err != nil {
 		n.T.Fatal(err)
 	}
 }

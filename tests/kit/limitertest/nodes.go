@@ -55,8 +55,14 @@ type Config struct {
 	// Replicas is the number of replicas of each partition, 0 or 1.
 	Replicas int
 
+	// Primary is the name of the primary. If it is empty, the ring places the partitions.
+	Primary string
+
 	// Delay is that of the network. It may be nil.
 	Delay func(from, to string) time.Duration
+
+	// DecidingClock returns the time by which a node's counts drain, in nanoseconds. If it is nil, that is [Nodes].Clock.
+	DecidingClock func(node string) int64
 
 	// BeforeOpen is called with each cluster before it serves other nodes. It may be nil.
 	BeforeOpen func(*cluster.Cluster, *testclock.Clock)
@@ -103,10 +109,14 @@ func (n *Nodes) open(config *Config, m ring.Member, view *ring.View) {
 	if config.Room != nil {
 		room = config.Room()
 	}
+	clock := n.Clock.Nanoseconds
+	if config.DecidingClock != nil {
+		clock = func() int64 { return config.DecidingClock(m.Name) }
+	}
 	members := newGossip(view)
 	n.gossips = append(n.gossips, members)
 	c := cluster.New(cluster.Config{
-		RPC:     rpc.Config{Self: rpc.Node{Name: m.Name, Boot: 1}, Clock: n.Clock.Nanoseconds, Dial: n.Network.Dialer(m.Name)},
+		RPC:     rpc.Config{Self: rpc.Node{Name: m.Name, Boot: 1}, Clock: clock, Dial: n.Network.Dialer(m.Name), Primary: config.Primary},
 		Members: members, Wall: n.Clock.Now, Room: room, Replicas: config.Replicas,
 	})
 	c.Records().Memory().SetOwn(config.Memory[m.Name])

@@ -37,13 +37,26 @@ func (w *Weir) take(checks []*check, r *Request) (d Decision) {
 	for _, c := range checks {
 		buckets = append(buckets, c.Bucket)
 	}
-	if waits || r.Mode == "all" || w.policy.TakesAll(buckets) || refusesAfterRefundable(buckets) {
-		d = takeAll(checks, hold)
-		w.unsure = w.unsure || d.Reason != "" && slices.ContainsFunc(checks, (*check).mayReturnLater)
-	} else {
-		d = takeInOrder(checks, hold)
+	file := w.policy.Files[r.Namespace]
+	inOrder := len(checks)
+	switch {
+	case waits || r.Mode == "all" || refusesAfterRefundable(buckets):
+		inOrder = 0
+	case file.TakesAll(buckets):
+		inOrder = file.leading(buckets)
+	}
+	d = takeInOrder(checks[:inOrder], hold)
+	if d.Reason != "" {
 		w.unsure = w.unsure || slices.ContainsFunc(checks[len(d.Results):], (*check).mayMoveShare)
 		checks = checks[:len(d.Results)]
+	} else if inOrder < len(checks) {
+		leading := d.Results
+		d = takeAll(checks[inOrder:], hold)
+		d.Results = append(leading, d.Results...)
+		w.unsure = w.unsure || d.Reason != "" && slices.ContainsFunc(checks[inOrder:], (*check).mayReturnLater)
+	}
+	if d.Reason != "" {
+		releaseSlots(&d, checks[:min(inOrder, len(d.Results))])
 	}
 	if d.Reason == "" {
 		countServed(&d, checks)
@@ -92,7 +105,7 @@ func longestDelay(checks []*check) (longest time.Duration) {
 	return longest
 }
 
-// takeInOrder stops at the first refusal. Units that were taken before stay spent, but slots are free again.
+// takeInOrder stops at the first refusal. Units that were taken before stay spent.
 func takeInOrder(checks []*check, hold string) (d Decision) {
 	for _, c := range checks {
 		c.open(hold)
@@ -102,12 +115,17 @@ func takeInOrder(checks []*check, hold string) (d Decision) {
 			break
 		}
 	}
-	for i := range d.refuseByLongestWait(checks) {
-		if checks[i].Kind == Hold && d.Results[i].Allowed {
-			d.Results[i] = checks[i].release()
+	d.refuseByLongestWait(checks)
+	return d
+}
+
+// releaseSlots frees the slots that a refused request has taken in order.
+func releaseSlots(d *Decision, checks []*check) {
+	for i, c := range checks {
+		if c.Kind == Hold && d.Results[i].Allowed {
+			d.Results[i] = c.release()
 		}
 	}
-	return d
 }
 
 // countServed counts an allowed request in the quotas that have only let it pass because of shadow mode.
@@ -130,7 +148,7 @@ func (w *Weir) listRefundable(d *Decision, checks []*check) {
 		if c.RefundOn == nil || c.cost == 0 || !counted {
 			continue
 		}
-		r := Refundable{Bucket: c.Name, Statuses: c.RefundOn, Receipt: fmt.Sprint("receipt-", len(w.receipts))}
+		r := Refundable{Bucket: c.LocalName(), Statuses: c.RefundOn, Receipt: fmt.Sprint("receipt-", len(w.receipts))}
 		w.receipts[r.Receipt] = c
 		if c.Kind != Period {
 			r.Within = d.Results[i].ResetAfter
@@ -199,7 +217,7 @@ func (d *Decision) refuseByLongestWait(checks []*check) int {
 
 func (c *check) reason() string {
 	switch {
-	case c.Name == Global:
+	case c.IsGlobal():
 		return "global"
 	case c.Kind == Hold && !c.bans():
 		return "concurrency"

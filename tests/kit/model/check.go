@@ -106,7 +106,7 @@ func (c *check) countsAllServed() bool { return c.Shadow && (c.Report || c.Notif
 func (c *check) state() Result {
 	used := c.counter.used()
 	r := Result{
-		Bucket: c.Name, Allowed: true, Shadow: c.Shadow, Unlimited: c.limit.unlimited && c.Kind == Period, Limit: c.limit.units,
+		Bucket: c.LocalName(), Allowed: true, Shadow: c.Shadow, Unlimited: c.limit.unlimited && c.Kind == Period, Limit: c.limit.units,
 		Remaining: max(c.limit.units-used, 0), ResetAfter: roundUp(c.counter.untilEmpty()),
 	}
 	if c.Kind != Window {

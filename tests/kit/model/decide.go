@@ -7,8 +7,12 @@ import (
 	"time"
 )
 
-// Decide answers a request. It must name a route or buckets of the policy.
+// Decide answers a request. It must name buckets, or a route that its namespace has. Both use the names of that file.
 func (w *Weir) Decide(r Request) Decision {
+	r = w.policy.Files.qualifyRequest(r)
+	if field := w.policy.unknownField(&r); field != "" {
+		return Decision{Invalid: field}
+	}
 	if r.Receipts != nil {
 		return w.undo(&r)
 	}
@@ -18,7 +22,7 @@ func (w *Weir) Decide(r Request) Decision {
 	}
 	blocked := max(w.blockedByOperator(checks), w.barredFor(r.Caller))
 	checks = slices.DeleteFunc(checks, func(c *check) bool { return c.skipped })
-	if slices.ContainsFunc(checks, func(c *check) bool { return r.resetsUnnamedQuota(c.Bucket) }) {
+	if slices.ContainsFunc(checks, func(c *check) bool { return r.isForbiddenReset(c.Bucket) }) {
 		return Decision{Invalid: "buckets"}
 	}
 	if r.Action.asks() && r.CanWait && !w.lineUp(checks) {
@@ -45,18 +49,24 @@ func (w *Weir) Decide(r Request) Decision {
 
 // plan returns a check for each bucket that the action concerns, or else the field that the request lacks.
 func (w *Weir) plan(r *Request) (checks []*check, invalid string) {
-	for _, b := range w.policy.BucketsOf(*r) {
+	for _, b := range w.policy.bucketsOf(r) {
 		if lacked := b.lackedPlaceholder(r); lacked != "" && !b.Shadow {
 			return nil, lacked
 		}
 	}
+	view := w.policy.views[r.Namespace]
 	for name := range r.Limits {
-		if w.policy.Bucket(name) == nil {
-			return nil, "limits." + name
+		if view.Bucket(name) == nil {
+			return nil, "limits." + localName(r.Namespace, name)
 		}
 	}
-	route := w.policy.routeOf(*r)
-	for _, b := range w.policy.BucketsOf(*r) {
+	route := view.routeOf(r)
+	skipped := skippedByPreflight(w.policy.bucketsOf(r), r)
+	for _, b := range w.policy.bucketsOf(r) {
+		if slices.Contains(skipped, b) {
+			checks = append(checks, w.skippedCheck(b, r))
+			continue
+		}
 		cost, concerned := costIn(b, r, route)
 		if !concerned || b.skipsAccount(r) {
 			continue
@@ -73,25 +83,28 @@ func (w *Weir) plan(r *Request) (checks []*check, invalid string) {
 	return checks, ""
 }
 
-// resetsUnnamedQuota reports whether the request is a reset that reaches a long quota through its route.
-func (r *Request) resetsUnnamedQuota(b *Bucket) bool {
-	return r.Action == Reset && r.Buckets == nil && b.IsLongQuota()
+// isForbiddenReset reports whether the request is a reset that reaches a long quota through its route, or a shared bucket
+// from within a namespace.
+func (r *Request) isForbiddenReset(b *Bucket) bool {
+	isUnnamedQuota := r.Buckets == nil && b.IsLongQuota()
+	isShared := b.Namespace != r.Namespace
+	return r.Action == Reset && (isUnnamedQuota || isShared)
 }
 
 func (b *Bucket) skipsAccount(r *Request) bool {
 	return b.keyHas("anonymous") && r.Caller.Account != ""
 }
 
-func (p *Policy) routeOf(r Request) Route {
+func (p *Policy) routeOf(r *Request) Route {
 	if i := slices.IndexFunc(p.Routes, func(route Route) bool { return route.Name == r.Route }); i >= 0 {
 		return p.Routes[i]
 	}
 	return Route{Buckets: r.Buckets}
 }
 
-// BucketsOf returns the buckets of a request, in the order in which it counts.
-func (p *Policy) BucketsOf(r Request) []*Bucket {
-	buckets := p.bucketsOf(p.routeOf(r).Buckets)
+// bucketsOfRequest returns the buckets of a request, in the order in which it counts.
+func (p *Policy) bucketsOfRequest(r *Request) []*Bucket {
+	buckets := p.withSparedLast(p.bucketsOf(p.routeOf(r).Buckets))
 	if r.CanWait { // those with wait count last
 		slices.SortStableFunc(buckets, func(a, b *Bucket) int { return cmp.Compare(rank(a), rank(b)) })
 	}
@@ -110,7 +123,7 @@ func costIn(b *Bucket, r *Request, route Route) (units int64, concerned bool) {
 	switch {
 	case r.Action == Release || r.Action == Renew:
 		return 1, b.Kind == Hold
-	case b.Shadow && r.resetsUnnamedQuota(b):
+	case b.Shadow && r.isForbiddenReset(b):
 		return 0, false
 	case b.Kind == Hold:
 		return 1, !r.Action.corrects()

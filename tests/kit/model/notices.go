@@ -48,7 +48,7 @@ func (w *Weir) notify(c *check) (effects []string) {
 			Bucket: c.Name, Key: c.count.key.readable(c.Bucket), Threshold: percent,
 			Used: c.counter.used(), Limit: c.limit.units, Ends: c.period.ends,
 		})
-		effects = append(effects, fmt.Sprintf("notify:%s:%d", c.Name, percent))
+		effects = append(effects, fmt.Sprintf("notify:%s:%d", c.LocalName(), percent))
 	}
 	return effects
 }

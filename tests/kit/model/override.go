@@ -48,9 +48,9 @@ func (w *Weir) SetOverride(o Override) bool {
 }
 
 // canApply reports whether each part of an override has a bucket whose key contains the subject.
-func (p *Policy) canApply(o Override) bool {
+func (j *Joined) canApply(o Override) bool {
 	some := func(has func(Bucket) bool) bool {
-		return slices.ContainsFunc(p.Buckets, func(b Bucket) bool { return b.CountsBy(o.Subject) && has(b) })
+		return slices.ContainsFunc(j.Buckets, func(b Bucket) bool { return b.CountsBy(o.Subject) && has(b) })
 	}
 	applies := some(func(Bucket) bool { return true })
 	for _, flag := range o.Flags {
@@ -101,7 +101,7 @@ func (w *Weir) termsOf(b *Bucket, k key) (t terms) {
 		if ended || !k.contains(o.Subject) {
 			continue
 		}
-		if o.Flags != nil {
+		if b.takesPlanOf(o) {
 			t.flags = o.Flags
 		}
 		if limit, ok := o.Limits[b.Name]; ok {

@@ -27,17 +27,17 @@ func (w *Weir) SetOverrideUntilPeriodEnd(o Override) (time.Time, bool) {
 }
 
 // periodsInQuestion returns the quotas that an override changes, or else all of its subject.
-func (p *Policy) periodsInQuestion(o Override) []*Bucket {
+func (j *Joined) periodsInQuestion(o Override) []*Bucket {
 	var changed, all []*Bucket
-	for i := range p.Buckets {
-		b := &p.Buckets[i]
+	for i := range j.Buckets {
+		b := &j.Buckets[i]
 		if b.Kind != Period || !b.CountsBy(o.Subject) {
 			continue
 		}
 		all = append(all, b)
 		_, setsLimit := o.Limits[b.Name]
 		_, addsExtra := o.Extra[b.Name]
-		setsPlan := o.Flags != nil && len(b.Plans) > 0
+		setsPlan := b.takesPlanOf(o) && len(b.Plans) > 0
 		if setsLimit || addsExtra || setsPlan {
 			changed = append(changed, b)
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -27,6 +28,10 @@ type Policy struct {
 	Buckets []Bucket // with the global one, if there is one
 	Routes  []Route
 	Mode    string // in_order, all, or empty
+
+	Shared      []string // the buckets of default.yaml that the file uses, too
+	Operations  []Operation
+	IsMalformed bool // the file is not valid YAML
 }
 
 // Bucket is a named limit. The zero value of a field stands for its default.
@@ -50,6 +55,12 @@ type Bucket struct {
 	Report           bool
 	Notify           []int // rising percentages
 	RefundOn         []string
+
+	// Namespace names the file that declares the bucket. [Folder.Join] sets it, and the fields below.
+	Namespace string
+	// flagsOfFile has the flags that have a plan in that file, and hasSiblingFiles says whether the folder has further files.
+	flagsOfFile     []string
+	hasSiblingFiles bool
 }
 
 // Plan is an entry in the flags of a bucket.
@@ -66,13 +77,18 @@ type Route struct {
 	Name    string
 	Buckets []string
 	Costs   map[string]int64 // by bucket
+
+	// Namespace names the file that has the route. [Folder.Join] sets it.
+	Namespace string
 }
 
 // Bucket returns the bucket with that name, or nil.
-func (p *Policy) Bucket(name string) *Bucket {
-	for i := range p.Buckets {
-		if p.Buckets[i].Name == name {
-			return &p.Buckets[i]
+func (p *Policy) Bucket(name string) *Bucket { return bucketNamed(p.Buckets, name) }
+
+func bucketNamed(buckets []Bucket, name string) *Bucket {
+	for i := range buckets {
+		if buckets[i].Name == name {
+			return &buckets[i]
 		}
 	}
 	return nil
@@ -86,14 +102,16 @@ func (p *Policy) bucketsOf(names []string) (buckets []*Bucket) {
 		buckets = append(buckets, b)
 		exempt = exempt && b.ExemptFromGlobal
 	}
-	if global := p.Bucket(Global); global != nil && !exempt {
-		return slices.Insert(buckets, 0, global)
+	for i := range p.Buckets {
+		if global := &p.Buckets[i]; global.IsGlobal() && !exempt {
+			return slices.Insert(buckets, 0, global)
+		}
 	}
 	return buckets
 }
 
-// Check returns an error if the policy has a combination that weir must refuse to load.
-func (p *Policy) Check() error {
+// check returns an error if the policy has a combination that weir must refuse to load.
+func (p *Policy) check() error {
 	for i := range p.Buckets {
 		if err := p.Buckets[i].check(); err != nil {
 			return err
@@ -117,11 +135,15 @@ func (p *Policy) Check() error {
 
 func (b *Bucket) check() error {
 	pacesPlans := slices.ContainsFunc(b.Plans, func(p Plan) bool { return p.Window != 0 || p.Burst != 0 })
-	needsWindow := b.Burst != 0 || b.Wait != 0 || pacesPlans
+	needsWindow := b.Burst != 0 || pacesPlans
 	needsPeriod := b.Report || b.Notify != nil || b.Zone != "" || b.Starts != 0
 	switch {
 	case needsWindow && b.Kind != Window:
-		return fmt.Errorf("%s: only a window has a burst or a wait", b.Name)
+		return fmt.Errorf("%s: only a window has a burst", b.Name)
+	case b.Wait != 0 && b.Kind != Window && b.Kind != Hold:
+		return fmt.Errorf("%s: a request waits only for a turn or a slot", b.Name)
+	case b.Wait != 0 && b.Kind == Hold && b.BlockFor != nil:
+		return fmt.Errorf("%s: a penalty would punish a request for waiting", b.Name)
 	case needsPeriod && b.Kind != Period:
 		return fmt.Errorf("%s: only a period has a calendar, a report or notices", b.Name)
 	case b.Counts != "" && b.Kind == Hold:
@@ -147,7 +169,7 @@ func (b *Bucket) exempts(address string) bool {
 }
 
 // hasLine reports whether requests can line up in the bucket. Shadow mode delays nobody.
-func (b *Bucket) hasLine() bool { return b.Wait > 0 && !b.Shadow }
+func (b *Bucket) hasLine() bool { return b.Wait > 0 && b.Kind == Window && !b.Shadow }
 
 // conflictInLine returns a bucket that cannot be combined with one that has a line, or nil.
 func conflictInLine(buckets []*Bucket) *Bucket {
@@ -188,14 +210,54 @@ func (b *Bucket) IsLongQuota() bool {
 	return false
 }
 
+// isSpared reports whether a policy without a mode keeps refused requests from spending the bucket.
+func (b *Bucket) isSpared() bool {
+	namesCaller := slices.ContainsFunc(b.Key, func(part string) bool { return part != "route" && !strings.HasPrefix(part, "params.") })
+	isShared := !namesCaller && b.BlockFor == nil && b.Kind != Hold
+	return !b.Shadow && (b.IsLongQuota() || isShared)
+}
+
+// punishes reports whether the bucket must count even the requests that later ones refuse.
+func (b *Bucket) punishes() bool { return b.BlockFor != nil && !b.Shadow && !b.isSpared() }
+
+// withSparedLast moves the spared buckets behind each one that punishes, unless that is the last enforced one.
+func (p Policy) withSparedLast(buckets []*Bucket) []*Bucket {
+	end := 0
+	for i, b := range buckets {
+		if b.punishes() && slices.ContainsFunc(buckets[i+1:], func(b *Bucket) bool { return !b.Shadow }) {
+			end = i + 1
+		}
+	}
+	if p.Mode != "" {
+		return buckets
+	}
+	others := slices.DeleteFunc(slices.Clone(buckets[:end]), (*Bucket).isSpared)
+	spared := slices.DeleteFunc(slices.Clone(buckets[:end]), func(b *Bucket) bool { return !b.isSpared() })
+	return slices.Concat(others, spared, buckets[end:])
+}
+
+// leading returns how many buckets still count in order if [Policy.TakesAll]: those up to the last one that punishes,
+// before the first spared one.
+func (p Policy) leading(buckets []*Bucket) (n int) {
+	for i, b := range buckets {
+		if b.isSpared() || p.Mode != "" {
+			break
+		}
+		if b.punishes() {
+			n = i + 1
+		}
+	}
+	return n
+}
+
 // TakesAll reports whether the policy lets a request spend in all of these buckets or in none. Without a mode it does
-// so if an enforced bucket follows an enforced long quota.
-func (p *Policy) TakesAll(buckets []*Bucket) bool {
+// so if an enforced bucket follows a spared one.
+func (p Policy) TakesAll(buckets []*Bucket) bool {
 	if p.Mode != "" {
 		return p.Mode == "all"
 	}
 	enforced := slices.DeleteFunc(slices.Clone(buckets), func(b *Bucket) bool { return b.Shadow })
-	first := slices.IndexFunc(enforced, (*Bucket).IsLongQuota)
+	first := slices.IndexFunc(enforced, (*Bucket).isSpared)
 	return first >= 0 && first < len(enforced)-1
 }
 

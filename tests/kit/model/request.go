@@ -30,11 +30,15 @@ type Request struct {
 	BillingDay int               `json:"billing_day,omitzero"`
 	Mode       string            `json:"mode,omitzero"`
 	CanWait    bool              `json:"can_wait,omitzero"`
+	Preflight  bool              `json:"preflight,omitzero"`
 	Known      bool              `json:"known,omitzero"`
 	ReservedAt time.Time         `json:"reserved_at,omitzero"`
 	Hold       string            `json:"hold,omitzero"`
 	Undo       []string          `json:"undo,omitzero"`
 	Receipts   []string          `json:"receipts,omitzero"`
+
+	// Namespace is the NAME of the prefix /ns/NAME, or empty for a request without one.
+	Namespace string `json:"-"`
 }
 
 // Caller is who sends a request. It always has an address.

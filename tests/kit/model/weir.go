@@ -2,7 +2,6 @@ package model
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 )
@@ -10,7 +9,7 @@ import (
 // Weir is the model of a cluster.
 type Weir struct {
 	now       time.Time
-	policy    Policy
+	policy    *Joined
 	calendars map[string]Calendar // the latest of each bucket and length of a period
 	overrides []Override          // the latest last
 	counts    []*count            // it never drops one
@@ -23,22 +22,23 @@ type Weir struct {
 	unsure    bool // see [Weir.Unsure]
 }
 
-// New returns a model without counts. The policy must pass [Policy.Check].
-func New(p Policy, now time.Time) *Weir {
+// New returns a model without counts. All files must pass [Folder.Check].
+func New(f Folder, now time.Time) *Weir {
 	w := &Weir{now: now, calendars: make(map[string]Calendar), holds: make(map[string][]*count), penalties: make(map[penaltyKey]*penalty)}
 	w.receipts = make(map[string]*check)
 	w.hadPlans = make(map[string]bool)
 	w.barred = make(map[key]time.Time)
-	w.Load(p)
+	w.policy = new(Joined)
+	w.Load(f)
 	return w
 }
 
 // Advance moves the clock forward.
 func (w *Weir) Advance(d time.Duration) { w.now = w.now.Add(d) }
 
-// Load replaces the policy with one that passes [Policy.Check]. Counts stay, see [identity].
-func (w *Weir) Load(p Policy) {
-	p.Buckets = slices.Clone(p.Buckets)
+// Load replaces the policy with files that pass [Folder.Check]. Counts stay, see [identity].
+func (w *Weir) Load(f Folder) {
+	p := f.Join()
 	for i := range p.Buckets {
 		b := &p.Buckets[i]
 		w.unsure = w.unsure || w.returnsEdited(b)

@@ -89,7 +89,7 @@ func (w window) reset() { w.share = fraction{} }
 
 // MayRefill reports whether the manual lets a caller get its limit once more after that edit: its window would
 // change a second time without a request in between.
-func (w *Weir) MayRefill(next Policy) bool {
+func (w *Weir) MayRefill(next *Joined) bool {
 	for _, c := range w.counts {
 		b := next.Bucket(c.bucket)
 		if b == nil || !c.belongsTo(b) || c.level.isEmpty(w.now) {

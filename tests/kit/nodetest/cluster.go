@@ -15,6 +15,7 @@ import (
 	"weir/policy"
 	"weir/policy/file"
 	"weir/ring"
+	"weir/tests/kit/effort"
 	"weir/tests/kit/testclock"
 )
 
@@ -73,7 +74,7 @@ func (c *Cluster) start(change []func(*daemon.Config)) *node.Node {
 	for _, f := range change {
 		f(&config)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 90*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), effort.Patience())
 	defer cancel()
 	n, err := daemon.Open(ctx, config)
 	if err != nil {
@@ -150,10 +151,10 @@ func ParsePolicy(t testing.TB, text string) *policy.Policy {
 	return p
 }
 
-// Eventually waits until the condition holds. The test fails if it does not within 90 s.
+// Eventually waits until the condition holds. The test fails if it does not within [effort.Patience].
 func Eventually(t testing.TB, what string, condition func() bool) {
 	t.Helper()
-	Within(t, 90*time.Second, what, condition)
+	Within(t, effort.Patience(), what, condition)
 }
 
 // Within is Eventually with another bound.

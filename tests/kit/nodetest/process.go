@@ -21,6 +21,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"weir/tests/kit/effort"
 )
 
 // Main runs the tests of a package that uses this one, and fails if a goroutine is left
@@ -183,8 +185,8 @@ func (d *Process) Wait() int {
 	d.T.Helper()
 	select {
 	case <-d.exited:
-	case <-time.After(60 * time.Second):
-		d.T.Fatal("the process has not ended in 60 s")
+	case <-time.After(effort.Patience()):
+		d.T.Fatal("the process has not ended in ", effort.Patience())
 	}
 	return d.Cmd.ProcessState.ExitCode()
 }
@@ -234,9 +236,10 @@ func (l Loopback) Host(node int) string { return fmt.Sprintf("127.%d.%d.%d", l.a
 // At returns host:port of a node.
 func (l Loopback) At(node, port int) string { return fmt.Sprintf("%s:%d", l.Host(node), port) }
 
-// Flags returns the flags with which a node listens at its address, followed by more.
+// Flags returns the flags with which a node listens at its address, followed by more. They include --in-memory, because
+// tests use windows of a year so that the machine's speed does not matter.
 func (l Loopback) Flags(node int, more ...string) []string {
 	return append([]string{
-		"--http", l.At(node, 8080), "--admin", l.At(node, 8081), "--gossip", l.At(node, 7946), "--rpc", l.At(node, 7947),
+		"--http", l.At(node, 8080), "--admin", l.At(node, 8081), "--gossip", l.At(node, 7946), "--rpc", l.At(node, 7947), "--in-memory",
 	}, more...)
 }

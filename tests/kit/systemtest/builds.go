@@ -10,12 +10,12 @@ import (
 
 	"github.com/gofrs/flock"
 
-	"weir/internal/features"
+	"weir/internal/releases"
 )
 
 // BuildLatestRelease returns the commit of the latest release, a directory with its source, and its binary.
 func BuildLatestRelease(t *testing.T) (commit, dir, binary string) {
-	commit = features.Commits[len(features.Commits)-1]
+	commit = releases.Commits[len(releases.Commits)-1]
 	if err := exec.Command("git", "cat-file", "-e", commit+"^{commit}").Run(); err != nil {
 		t.Skipf("needs the git history with commit %s: %v", commit, err) // .ci/compat fails without it
 	}

@@ -96,10 +96,17 @@ func (f *Fleet) Launch(node int, more ...string) *nodetest.Process {
 	flags := []string{"--join", f.Net.At(1, 7946) + "," + f.Net.At(2, 7946) + "," + f.Net.At(3, 7946), "--join-timeout", timeout}
 	flags = append(flags, "--expect", "1") // the nodes start one after another
 	binary := cmp.Or(f.Binary, nodetest.Program(f.T))
-	if binary == nodetest.Program(f.T) { // release 0.21 lacks the flag
-		flags = append(flags, "--in-memory")
+	own := withLastPolicy(slices.Concat(f.Args, more))
+	return nodetest.RunLine(f.T, nil, slices.Concat(f.Where(node), []string{binary}, f.Net.Flags(node, flags...), own)...)
+}
+
+// withLastPolicy lets a test replace the fleet's --policy with a later one. A node refuses that flag if it is given twice.
+func withLastPolicy(args []string) []string {
+	first := slices.Index(args, "--policy")
+	if first < 0 || !slices.Contains(args[first+1:], "--policy") {
+		return args
 	}
-	return nodetest.RunLine(f.T, nil, slices.Concat(f.Where(node), []string{binary}, f.Net.Flags(node, flags...), f.Args, more)...)
+	return withLastPolicy(slices.Delete(args, first, first+2))
 }
 
 // Start starts a node, waits until it is ready, and adds it to the balancer.

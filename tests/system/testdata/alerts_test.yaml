@@ -200,12 +200,13 @@ tests:
       - {expr: *firing, eval_time: 3m, exp_samples: [{labels: '{alertname="WeirIsFull", instance="a"}', value: 1}]}
       - {expr: *firing, eval_time: 8m, exp_samples: []}
 
-  - name: A node estimates from 2m on, and refuses new keys wrongly from 6m on, until a purge at 8m.
+  - name: A node estimates from 2m on, and is too strict from 6m on, although it refuses no first request. A purge follows at 8m.
     interval: 15s
     input_series:
       - {series: 'up{job="weir", instance="a"}', values: "1x40"}
       - {series: 'weir_estimate_bytes{job="weir", instance="a"}', values: "0x7 4000000x24 0x7"}
-      - {series: 'weir_estimate_wrong_ratio{job="weir", instance="a"}', values: "0x15 0.001x7 0.02x8 0x7"}
+      - {series: 'weir_estimate_inflated_ratio{job="weir", instance="a"}', values: "0x15 0.0095x7 0.01x8 0x7"}
+      - {series: 'weir_estimate_wrong_ratio{job="weir", instance="a"}', values: "0x40"}
     promql_expr_test:
       - {expr: *firing, eval_time: 1m45s, exp_samples: []}
       - {expr: *firing, eval_time: 5m, exp_samples: [{labels: '{alertname="WeirEstimates", instance="a"}', value: 1}]}
@@ -215,6 +216,17 @@ tests:
           - {labels: '{alertname="WeirEstimates", instance="a"}', value: 1}
           - {labels: '{alertname="WeirEstimatesRefuseWrongly", instance="a"}', value: 1}
       - {expr: *firing, eval_time: 9m, exp_samples: []}
+
+  - name: A node has forgotten refunds from 2m to 4m, although its estimates spare new keys.
+    interval: 15s
+    input_series:
+      - {series: 'up{job="weir", instance="a"}', values: "1x40"}
+      - {series: 'weir_estimate_inflated_ratio{job="weir", instance="a"}', values: "0x40"}
+      - {series: 'weir_estimate_forgotten_refunds{job="weir", instance="a"}', values: "0x7 1x8 0x23"}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 1m45s, exp_samples: []}
+      - {expr: *firing, eval_time: 3m, exp_samples: [{labels: '{alertname="WeirEstimatesRefuseWrongly", instance="a"}', value: 1}]}
+      - {expr: *firing, eval_time: 6m, exp_samples: []}
 
   - name: The roll-out of a policy takes 13 minutes.
     interval: 15s
@@ -242,6 +254,7 @@ tests:
       - {series: 'weir_fault{job="weir", instance="a", kind="snapshot"}', values: "0x7 1x8 0x4"}
       - {series: 'weir_fault{job="weir", instance="a", kind="records"}', values: "0x7 1x8 0x4"}
       - {series: 'weir_fault{job="weir", instance="a", kind="in_memory"}', values: "0x7 1x8 0x4"}
+      - {series: 'weir_fault{job="weir", instance="a", kind="replaced_quota"}', values: "0x7 1x8 0x4"}
       - {series: 'weir_fault{job="weir", instance="a", kind="inert"}', values: "0x7 1x8 0x4"}
       - {series: 'weir_fault{job="weir", instance="a", kind="near_bound"}', values: "0x7 1x8 0x4"}
       - {series: 'weir_fault{job="weir", instance="a", kind="no_headroom"}', values: "0x3 1x12 0x4"}
@@ -255,6 +268,7 @@ tests:
           - {labels: '{alertname="WeirHasTooFewNodes", instance="a"}', value: 1}
           - {labels: '{alertname="WeirNodeIsAlone", instance="a"}', value: 1}
           - {labels: '{alertname="WeirHasLostCounts", instance="a"}', value: 1}
+          - {labels: '{alertname="WeirQuotaWasReplaced", instance="a"}', value: 1}
           - {labels: '{alertname="WeirPartitionsHaveNoHolder", instance="a"}', value: 1}
           - {labels: '{alertname="WeirLacksCapacity", instance="a"}', value: 1}
           - {labels: '{alertname="WeirCertificateExpires", instance="a"}', value: 1}
@@ -269,6 +283,20 @@ tests:
           - {labels: '{alertname="WeirCannotSpareANode", instance="a"}', value: 1}
       - {expr: *firing, eval_time: 4m, exp_samples: *faults}
       - {expr: *firing, eval_time: 4m15s, exp_samples: []}
+
+  - name: Somebody mistypes a namespace in one call to b, and an application in all calls to a for five minutes.
+    interval: 15s
+    input_series:
+      - {series: 'up{job="weir", instance="a"}', values: "1x30"}
+      - {series: 'weir_fault{job="weir", instance="a", kind="namespace"}', values: "1x23 0x6"}
+      - {series: 'weir_fault{job="weir", instance="b", kind="namespace"}', values: "0x3 1x4 0x21"}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 1m45s, exp_samples: []}
+      - expr: *firing
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{alertname="WeirRejectsNamespaces", instance="a"}', value: 1}
+      - {expr: *firing, eval_time: 6m, exp_samples: []}
 
   - name: The receiver of webhooks is down for ten minutes.
     interval: 15s

@@ -1,4 +1,4 @@
-# The limits of both services. Comparisons never reach theirs.
+# The limits of both services, which count them in fixed windows by default. Comparisons never reach theirs.
 domain: shop
 descriptors:
   - {key: api_key, rate_limit: {unit: hour, requests_per_unit: 1000}}

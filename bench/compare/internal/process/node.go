@@ -55,6 +55,6 @@ const nodeIsReady = " ready http="
 
 // serve returns the arguments of a node.
 func serve(name string, at Addresses, args []string) []string {
-	return append([]string{"serve", "--name", name, "--log-level", "warn", "--expect", "1",
+	return append([]string{"serve", "--name", name, "--log-level", "warn", "--expect", "1", "--in-memory",
 		"--http", at.HTTP, "--admin", at.Admin, "--gossip", at.Gossip, "--rpc", at.RPC}, args...)
 }

@@ -65,7 +65,7 @@ func Start(name string, sign string, binary string, args ...string) (*Process, e
 	p.output.sign, p.output.ready = []byte(sign), make(chan struct{})
 	p.command = exec.Command(binary, args...)
 	p.command.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "WEIR_") })
-	p.command.Env = append(p.command.Env, "WEIR_IN_MEMORY=true") // no flag, which a baseline of 0.21 would refuse
+	p.command.Env = append(p.command.Env, "WEIR_IN_MEMORY=true") // no benchmark needs its counts after a stop
 	p.command.Stdout, p.command.Stderr = &p.output, &p.output
 	p.command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if err := p.command.Start(); err != nil {

@@ -8,12 +8,15 @@ import { busy, Load, overdueAfter, saturated } from "./distance.js";
 import { ClusterHealth, Health } from "./health.js";
 import { Hints, isFromPrimary, type Keys } from "./hints.js";
 import { mistakeLogger, remedyForFailure, remedyForProblem } from "./mistakes.js";
+import { checkNamespaces } from "./namespace.js";
 import { Attempt, Pings } from "./patience.js";
 import { type Address, type Answer, checkLength, post, shown } from "./post.js";
 import { Pace } from "./slow.js";
 import { Standby } from "./standby.js";
 
 interface Node extends Address {
+  /** The same address for calls with the header `Weir-Can-Queue`. Both use the same connections. */
+  readonly queueing: Address;
   /** Calls under way. */
   calls: number;
   readonly health: Health;
@@ -29,8 +32,22 @@ const batchTime = 10;
 
 type Actions = readonly (ApiAction | undefined)[];
 
-function newNode(url: string, send: Send, allPings?: Pings[]): Node {
-  return { url, send, calls: 0, health: new Health(), pings: new Pings(send, allPings), served: new Set(), awaited: 0 };
+/** What a call needs if its requests may wait for a slot. */
+export interface Queueing {
+  /** Whether the call has the header that lets its takes wait for a slot. */
+  readonly canQueue?: true;
+  /** Whether the call tries even the nodes that takes omit after repeated timeouts. */
+  readonly triesHungNodes?: boolean;
+}
+
+/** Returns a function that sends calls with further headers to a node. */
+type Connector = (url: string, further?: Record<string, string>) => Send;
+
+function newNode(url: string, connect: Connector, allPings?: Pings[]): Node {
+  const send = connect(url);
+  const served = new Set<string>();
+  const queueing = { url, send: connect(url, { "weir-can-queue": "true" }), served };
+  return { url, send, queueing, calls: 0, health: new Health(), pings: new Pings(send, allPings), served, awaited: 0 };
 }
 
 /** The nodes of a cluster. Any of them answers any request. */
@@ -39,7 +56,7 @@ export class Nodes {
   /** Whether this process was short of CPU time at the latest answer. */
   isSaturated = false;
   readonly #processLoad = new Load();
-  readonly #connect: (url: string) => Send;
+  readonly #connect: Connector;
   readonly #nodes: Node[];
   readonly #hints: Hints<Node>;
   readonly #health: ClusterHealth;
@@ -62,9 +79,10 @@ export class Nodes {
     const headers = new Headers({ "Content-Type": "application/json" });
     if (token !== undefined) headers.set("Authorization", `Bearer ${token}`); // Headers removes a line break at the end
     this.urls = urls.map(base);
-    this.#connect = (url) => connect(url, Object.fromEntries(headers), maxAge);
+    checkNamespaces(this.urls);
+    this.#connect = (url, further) => connect(url, { ...Object.fromEntries(headers), ...further }, maxAge);
     const allPings: Pings[] = [];
-    this.#nodes = this.urls.map((url) => newNode(url, this.#connect(url), allPings));
+    this.#nodes = this.urls.map((url) => newNode(url, this.#connect, allPings));
     this.#hints = new Hints(this.#nodes);
     const healths = this.#nodes.map(({ health }) => health);
     this.#health = new ClusterHealth(healths, timeout);
@@ -95,7 +113,7 @@ export class Nodes {
 
   /** Sends a request to one address, without failover, and returns the answer or the error. */
   ask(url: string, path: string, body: string): Promise<Answer | Error> {
-    const node = newNode(url, this.#connect(url));
+    const node = newNode(url, this.#connect);
     return post(node, path, [body], this.#timeout).then(([answers]) => answers[0]!, (error: Error) => error);
   }
 
@@ -109,13 +127,21 @@ export class Nodes {
    * @throws RequestError if a node rejects the whole call
    * @throws AwayError if no node answers in time
    */
-  async call(path: string, bodies: readonly string[], actions: Actions, waited: number, first: unknown): Promise<Answer[]> {
+  async call(
+    path: string,
+    bodies: readonly string[],
+    actions: Actions,
+    waited: number,
+    first: unknown,
+    queueing?: Queueing,
+  ): Promise<Answer[]> {
     checkLength(bodies);
     const once = actions.some(mustNotRepeat);
     const began = performance.now();
     const isHinted = path === "v1/decide" && bodies.length === 1 && !once;
     const keys = isHinted && !this.#primary ? this.#hints.keysOf(first) : undefined;
-    const nodes = this.#order(began, once, actions.some(needsNode), keys && this.#hints.ownerOf(keys));
+    const mustTry = queueing?.triesHungNodes || actions.some(needsNode);
+    const nodes = this.#order(began, once, mustTry, keys && this.#hints.ownerOf(keys));
     this.#tests.start(began);
     if (nodes.length === 0) throw new AwayError("no weir node has answered lately");
     const alone = this.#nodes.length === 1;
@@ -133,7 +159,7 @@ export class Nodes {
       if (node.calls === 0) node.awaited = sent;
       node.calls++;
       try {
-        const [answers, response] = await post(node, path, bodies, share, attempt.extend);
+        const [answers, response] = await post(queueing?.canQueue ? node.queueing : node, path, bodies, share, attempt.extend);
         node.pings.noteAlive();
         node.awaited = performance.now();
         node.quickest = Math.min(node.quickest ?? Infinity, node.awaited - sent);
@@ -216,7 +242,7 @@ export class Nodes {
 }
 
 /** Marks the answer to a take or an allowance that an earlier try may have counted, too. */
-function repeated(answer: Answer, path: string, body: string): Answer {
+export function repeated(answer: Answer, path: string, body: string): Answer {
   if ("error" in answer || answer.degraded) return answer;
   if (path.startsWith("v1/allowances/")) return { ...answer, degraded: true };
   if ((JSON.parse(body).action ?? "take") !== "take") return answer;

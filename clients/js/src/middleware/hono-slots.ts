@@ -1,8 +1,10 @@
 import type { Held } from "../permit/held.js";
+import { onAbort } from "../permit/sleep.js";
 import { type ClientSocket, onDisconnect } from "./disconnect.js";
 import { releasingBody } from "./hono-body.js";
 import type { HonoContext } from "./hono-context.js";
 import { acceptsSocket, holdUntilClosed } from "./hono-sockets.js";
+import { watchDeparture } from "./node-departure.js";
 import { holdUntilEnd } from "./node-slots.js";
 
 /** Runs the handler, and releases when it has returned and its response or WebSocket has ended. */
@@ -28,6 +30,18 @@ export async function serveWithSlots(c: HonoContext, next: () => Promise<void>, 
     await slots.release();
     throw error;
   }
+}
+
+/** Calls `wake` when the client of a request that waits for a slot leaves, and returns a function that ends the watch. */
+export function watchVisitor(c: HonoContext, wake: () => void): () => void {
+  const { incoming, outgoing } = c.env?.server ?? c.env ?? {}; // of @hono/node-server
+  const unwatch = incoming?.socket ? watchDeparture(incoming, outgoing, wake) : onAbort(c.req.raw?.signal, wake);
+  const { promise: ended, resolve: end } = Promise.withResolvers<void>();
+  keepAlive(c, ended); // so that the request can still release its place
+  return () => {
+    unwatch();
+    end();
+  };
 }
 
 /** Resolves when the client leaves. */

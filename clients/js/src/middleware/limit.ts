@@ -4,12 +4,13 @@
 // matchedRoutes, app.all. If details returns params with an empty value, those requests share one count under the value
 // "-", except with limit().
 //
-// After sleeping until a request's turn, the middleware skips the handler if the client has left. If the route's
-// buckets cannot wait together, it warns, and requests are refused instead of waiting.
+// After a request has waited for its turn or a slot, the middleware skips the handler if the client has left. If the
+// route's buckets cannot wait together, it warns, and requests are refused instead of waiting.
 
 import { checkUnits } from "../actions.js";
 import { aloneOf } from "../calls/alone.js";
 import { logUnknownOptions } from "../calls/mistakes.js";
+import type { Waiter } from "../calls/waiters.js";
 import type { Client } from "../client.js";
 import { RequestError } from "../errors.js";
 import { accountText, hashUnsafe, idText } from "../ids.js";
@@ -19,9 +20,10 @@ import type { ApiCaller, ApiRequest, Costs, Decision, Details, Refused } from ".
 import { warner, warnOnce } from "../warn.js";
 import { type Candidates, choose, type Location } from "./choice.js";
 import { warnOfProxy } from "./forwarded.js";
-import { visitorOf } from "./grpc.js";
+import { deadlineOf, visitorOf } from "./grpc.js";
+import { type BucketList, retarget, type TargetFields } from "./retarget.js";
 import { type Match, wellFormed } from "./routes.js";
-import { type Arrival, earlierOf, SharedPermit } from "./stacked.js";
+import { type Arrival, earlierOf, heldBuckets, SharedPermit } from "./stacked.js";
 
 /** The options of the middleware. `Context` is Hono's context or Express' request, and `Id` the type of accounts and params. */
 export interface LimitOptions<Context, Id = string> {
@@ -40,8 +42,11 @@ export interface LimitOptions<Context, Id = string> {
    * Returns more about the request, such as its `email`, its `cost` or the customer's own `limits`. The middleware omits texts
    * that weir would reject. If `details` throws or returns an invalid cost or limit, the request fails without being counted,
    * so catch the errors of malformed bodies.
+   *
+   * A `route`, `buckets` or `path` counts in place of the request's own route. The options `caller`, `params` and `costs` add to
+   * the fields of the same name.
    */
-  details?: (context: Context) => Details | Promise<Details>;
+  details?: (context: Context) => FurtherFields<Id> | Promise<FurtherFields<Id>>;
   /** Revokes a session that the global limit refuses. The middleware waits for it before each such refusal, so it must be safe to repeat. */
   revokeSession?: (context: Context, decision: Decision) => unknown;
   /** Gets a decision with an effect such as `notify:monthly:80`: the request took a bucket to a threshold. The middleware waits for it. */
@@ -65,6 +70,8 @@ export type AnyId = string | number | bigint | object;
 
 type CallerWith<Id> = Omit<ApiCaller, "account" | "application"> & { account?: Id; application?: Id };
 
+type FurtherFields<Id> = Details & TargetFields & { caller?: CallerWith<Id> };
+
 type Params<Id = AnyId> = Readonly<Record<string, Id | string | number | bigint | null | undefined>>;
 
 /** The possible routes, or the method and path for which weir finds one. */
@@ -73,6 +80,7 @@ export type Target = Candidates | Location;
 /** What a framework provides about a request. */
 export type RequestInfo = {
   target: Target;
+  method: string;
   /** Whether the request goes ahead if the policy lacks its route. */
   optional: boolean;
   /** Browsers send preflight requests without credentials, so they go ahead if they lack a route or a value for a bucket. */
@@ -85,6 +93,10 @@ export type RequestInfo = {
   /** Returns a header by its name in lower case. */
   header: (name: string) => unknown;
   hasLeft: () => boolean;
+  /** Reports whether outer middleware, such as a timeout, has answered the request meanwhile. */
+  isAnswered: () => boolean;
+  /** Calls `wake` when the client leaves, and returns a function that ends the watch. Only a request that waits for a slot needs it. */
+  watch: Waiter["watch"];
   arrival: Arrival;
   /** Those of earlier limits. */
   permits: readonly PermitState[];
@@ -102,6 +114,9 @@ const uncounted = { headers: {}, effects: [], degraded: false, buckets: [] };
 /** Refuses a request with a malformed or ambiguous path. */
 export const badPath: Refused = { ...uncounted, allowed: false, status: 400, body: { code: "BAD_REQUEST", message: "The path is malformed." } };
 
+/** Refuses a request whose client has left while it waited for a slot. Only logs show it. */
+const abandoned: Refused = { ...uncounted, allowed: false, status: 499, body: { code: "CANCELLED", message: "The client has left." } };
+
 const warnOfAddress = warner("get a 403");
 
 /**
@@ -116,8 +131,8 @@ export async function decide<Context>(
 ): Promise<PermitState | undefined> {
   const began = performance.now();
   const earlier = earlierOf(info.permits); // now, because a permit that is added later belongs to a concurrent part of a batch
-  const requestFor = await describe(options, context, info);
-  const target = Array.isArray(info.target) ? await choose(client, info.target, requestFor) : info.target;
+  const { wanted, requestFor } = await describe(options, context, info);
+  const target = Array.isArray(wanted) ? await choose(client, wanted, requestFor) : wanted;
   const request = await requestFor("allowed" in target ? { route: "*", params: {} } : target);
   warnOfProxy(client, request.caller, info.header, info.proxyRemedy);
   for (const permit of earlier) {
@@ -130,14 +145,22 @@ export async function decide<Context>(
     return new SharedPermit(client, request, aloneOf.get(client)?.decide(request.action, request.caller) ?? target, began, info.arrival);
   }
   const optional = info.optional || ("optional" in target && target.optional);
-  const askedAt = performance.now();
-  const decision = await takeTurn(client, request).catch((error): Decision => {
+  const waiter: Waiter = {
+    askedAt: performance.now(),
+    hasWaited: false,
+    hasLeft: () => info.hasLeft() || info.isAnswered(),
+    deadline: () => deadlineOf(info.header, began),
+    heldBuckets: () => heldBuckets(info.permits),
+    watch: info.watch,
+  };
+  const decision = await takeTurn(client, request, waiter).catch((error): Decision => {
     const field = (error instanceof RequestError && error.problem.field) || "";
     if (field === "path") return badPath;
     const lacksValue = /^(params|costs|caller|email)\b/.test(field);
     if (field === "route" ? optional : lacksValue && info.preflight && !request.caller?.account) return { ...uncounted, allowed: true };
     throw lacksValue ? conceal(error) : error;
   });
+  const { askedAt } = waiter;
   if (decision.buckets === uncounted.buckets) return new PermitState(client, request, decision, askedAt); // a later limit must ask itself
   for (const permit of earlier) permit.warnIfRepeated(request, decision, info.arrival);
   if (!decision.allowed && decision.reason === "no_identity") {
@@ -147,6 +170,10 @@ export async function decide<Context>(
   const permit = new SharedPermit(client, request, decision, askedAt, info.arrival);
   if (decision.refundable) permit.visitor = visitorOf(info.header, began, info.hasLeft);
   if (hasNewNotice(permit)) await notify(options, context, permit);
+  if (waiter.hasWaited && waiter.hasLeft()) {
+    await permit.cancel();
+    return new PermitState(client, request, abandoned, askedAt);
+  }
   await permit.awaitTurn(undefined, options.renewAfterDisconnect);
   return permit;
 }
@@ -178,32 +205,41 @@ function conceal(error: RequestError): RequestError {
   return Object.defineProperty(concealed, "problem", { enumerable: false });
 }
 
-/** Collects what the framework and the options know, and returns a function that makes the request for a route. */
+/** Collects what the framework and the options know, and returns the target with a function that makes its request. */
 async function describe<Context>(options: LimitOptions<Context, AnyId>, context: Context, info: RequestInfo) {
-  const { email, locale, accept_language, when, params, ...details } = (options.details && (await options.details(context))) ?? {};
+  const fields = (options.details && (await options.details(context))) ?? {};
+  const { route, buckets, path, method, caller: callerOfDetails, email, locale, accept_language, when, params, ...details } = fields;
+  const wanted = retarget(info.target, { route, buckets, path, method }, info.method);
   if (options.costs) details.costs = { ...details.costs, ...(await options.costs(context)) };
   if (details.cost !== undefined) checkUnits("cost", details.cost); // omitting it would make the request cheap
   for (const [name, units] of Object.entries(details.costs ?? {})) checkUnits(`costs.${name}`, units);
-  const caller = await callerOf(await options.caller?.(context));
+  let caller = await callerOf(await options.caller?.(context));
+  if (callerOfDetails) caller = { ...(await callerOf(callerOfDetails)), ...present(caller) };
   const further = options.params ? await paramTexts(present(await options.params(context))) : undefined;
-  return async (target: Match | Location): Promise<ApiRequest> => {
+  const requestFor = async (target: Match | Location | BucketList): Promise<ApiRequest> => {
     // Spreads cost more CPU time than this literal. JSON omits undefined fields.
-    const isRoute = "route" in target;
-    const location = isRoute ? { route: target.route } : { method: target.method, path: wellFormed(target.path) };
     const request = {
       email: text(email),
       locale: text(locale),
       accept_language: text(accept_language) ?? info.acceptLanguage?.slice(0, maxLength), // clients may send more
       when: Array.isArray(when) ? when.filter((condition) => text(condition)).slice(0, maxLength) : undefined,
-      params: isRoute || params || further ? await paramsOf(target, params, further) : {},
+      params: "params" in target || params || further ? await paramsOf(target, params, further) : {},
     };
-    return Object.assign(request, location, details, { caller: Object.assign({}, caller, { ip: caller?.ip || info.ip() }) }) as ApiRequest;
+    const sender = { caller: Object.assign({}, caller, { ip: caller?.ip || info.ip() }) };
+    return Object.assign(request, fieldsOf(target), details, sender) as ApiRequest;
   };
+  return { wanted, requestFor };
+}
+
+/** Returns the fields by which a request names its target. */
+function fieldsOf(target: Match | Location | BucketList): TargetFields {
+  if ("route" in target) return { route: target.route };
+  return "buckets" in target ? { buckets: target.buckets } : { method: target.method, path: wellFormed(target.path) };
 }
 
 /** Returns the params of the path, of the option details and of the option params. Later ones win. */
-async function paramsOf(target: Match | Location, ofDetails: Params | undefined, further: Params | undefined) {
-  const known = "route" in target ? merge(target.params, await paramTexts(ofDetails)) : await paramTexts(present(ofDetails));
+async function paramsOf(target: Match | Location | BucketList, ofDetails: Params | undefined, further: Params | undefined) {
+  const known = "params" in target ? merge(target.params, await paramTexts(ofDetails)) : await paramTexts(present(ofDetails));
   return hashUnsafe(merge(known, further));
 }
 
@@ -232,8 +268,8 @@ async function paramTexts(params: Params | undefined): Promise<Params> {
 }
 
 /** Omits absent and empty values, so that they do not share a bucket. */
-function present(params: Params | undefined): Params {
-  return Object.fromEntries(Object.entries(params ?? {}).filter(([, value]) => value != null && value !== ""));
+function present<Values extends object>(values: Values | undefined): Partial<Values> {
+  return Object.fromEntries(Object.entries(values ?? {}).filter(([, value]) => value != null && value !== "")) as Partial<Values>;
 }
 
 /** Returns the headers of a refusal. The policy may set its own `Content-Type` and `Cache-Control`. */

@@ -40,6 +40,12 @@ export function earlierOf(permits: readonly PermitState[]): SharedPermit[] {
   return permits.slice(-maxEarlier).filter((permit) => permit instanceof SharedPermit);
 }
 
+/** Returns the buckets of the earlier limits under which a request holds slots. */
+export function heldBuckets(permits: readonly PermitState[]): string[] {
+  const holders = permits.filter((permit) => permit.decision.hold && permit.isIntact);
+  return holders.flatMap(({ decision }) => decision.buckets.map(({ bucket }) => bucket));
+}
+
 /** The permit of a request that the middleware has asked about. */
 export class SharedPermit extends PermitState {
   /** Whether an `onNotice` has got the decision. */

@@ -23,3 +23,9 @@ export function unlessAborted<T>(work: Promise<T>, signal: AbortSignal | undefin
   if (signal.aborted) abort();
   return Promise.race([aborted, work]).finally(() => signal.removeEventListener("abort", abort));
 }
+
+/** Calls the listener when the signal aborts, and returns a function that removes it. */
+export function onAbort(signal: AbortSignal | undefined, listener: () => void): () => void {
+  signal?.addEventListener("abort", listener);
+  return () => signal?.removeEventListener("abort", listener);
+}

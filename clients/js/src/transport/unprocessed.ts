@@ -16,8 +16,9 @@ const details = new Set([
 export function turnedAway({ status, type, text }: Response): string | undefined {
   if ((status !== 503 && status !== 408) || !type?.startsWith("application/problem+json")) return undefined;
   try {
-    const { detail } = JSON.parse(text);
-    return details.has(detail) ? detail : undefined;
+    const { detail, field } = JSON.parse(text);
+    const lacksNamespace = status === 503 && field === "namespace";
+    return lacksNamespace || details.has(detail) ? detail : undefined;
   } catch {
     return undefined;
   }

@@ -22,8 +22,19 @@ class Caller(TypedDict, total=False):
 
 
 class Details(TypedDict, total=False):
-    """The fields of a request that neither its path nor its caller determines."""
+    """What the middleware's option details may return.
 
+    A route, buckets or a percent-encoded path counts in place of the request's own path, and method replaces its
+    method. The options caller, params and costs add to the fields of the same name.
+    """
+
+    route: str
+    buckets: Sequence[str]
+    method: str
+    path: str
+    caller: Caller
+    params: Mapping[str, str | int]
+    costs: Mapping[str, int]
     when: Sequence[str]
     email: str | None
     cost: int
@@ -38,13 +49,6 @@ class Details(TypedDict, total=False):
 class Request(Details, total=False):
     """A request to the API. It has a route, or buckets, or a method and a percent-encoded path."""
 
-    route: str
-    buckets: Sequence[str]
-    method: str
-    path: str
-    caller: Caller
-    params: Mapping[str, str | int]
-    costs: Mapping[str, int]
     action: Action
     hold: str
     reserved_at: str

@@ -34,15 +34,16 @@ class WeirMiddleware:
     effect is sent, and on_notice gets a decision with an effect such as notify:monthly:80. All of them may be
     coroutine functions.
 
-    If a bucket has a `wait`, the middleware sleeps until the request's turn.
+    If a bucket has a `wait`, the middleware sleeps until the request's turn has come or a slot is free. While a request
+    waits for a slot, the middleware reads up to 256 KiB of its body ahead, to notice if the visitor leaves.
 
     A request holds its slots until the application has sent the response or has ended. If it goes on with a
     stream or WebSocket whose client has left, renewal stops after renew_after_disconnect seconds (60).
     Background tasks run after the release.
 
     The path includes Starlette's mounts, but not root_path. The remarks of wsgi.WeirMiddleware on paths and
-    exceptions apply here, too. The middleware learns that a visitor has left only when the application does. Django
-    cancels such a request, so use weir_client.django there.
+    exceptions apply here, too. After the decision, the middleware learns that a visitor has left only when the
+    application does. Django cancels such a request, so use weir_client.django there.
 
     Starlette's TestClient counts as 127.0.0.1. Use it in a `with` block, or each request gets a new event loop, and
     leaves a connection to weir open.
@@ -86,6 +87,8 @@ class WeirMiddleware:
         else:
             outcome.settle(500)  # the server's answer if the application has sent none
         finally:
+            if outcome.read_ahead:
+                outcome.read_ahead.close()
             if outcome.permit._refunds:
                 await outcome.permit._end()
 
@@ -100,6 +103,7 @@ class WeirMiddleware:
             if (response := rejection(error)) is None:
                 raise
             return await self._reject(scope, outcome, response)
+        method = scope.get("method", "GET")
         target = self._targets.find(self.app, scope)
         request, is_deferred = await self._gate.describe(parts, scope, target, self._may_defer)
         if is_deferred:
@@ -109,7 +113,7 @@ class WeirMiddleware:
             return await refuse(scope, send, decision)
 
         async def respond(message: _Message) -> None:
-            if scope.get("method", "GET") != request["method"]:
+            if scope.get("method", "GET") != method:
                 outcome.note_override(scope.get("method"))
             await send(with_headers(message, decision, scope))
 
@@ -135,7 +139,7 @@ class WeirMiddleware:
 
         async def respond(message: _Message) -> None:
             if message["type"] == "http.response.start" and message["status"] not in REDIRECTS:
-                if was_served(request["method"], message["status"]):
+                if was_served(scope.get("method", "GET"), message["status"]):
                     self._may_defer = False
                 await self._gate.decide(scope, request, outcome)
                 async with outcome.permit._keep(request):

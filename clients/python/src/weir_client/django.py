@@ -36,7 +36,7 @@ from ._types import Decision
 __all__ = ["WeirMiddleware", "refuse"]
 
 _PARTS = ("caller", "params", "costs", "details")
-_OPTIONS = ("client", *_PARTS, "revoke_session", "on_notice")
+_OPTIONS = ("client", *_PARTS, "revoke_session", "on_notice", "max_waiting")
 _PROXY_REMEDY = 'set request.META["REMOTE_ADDR"] in your first middleware'
 _REMEDY = (
     'let "caller" return the account, also beside an ip; with Django REST framework, '
@@ -54,7 +54,7 @@ class WeirMiddleware:
 
     The setting WEIR is a dict with a weir_client.Client as "client", and optionally the functions caller, params,
     costs, details, revoke_session and on_notice of wsgi.WeirMiddleware. Here they get the HttpRequest. Each value
-    may be a dotted path.
+    may be a dotted path. "max_waiting" lets requests wait for a slot. Each occupies a thread, also under ASGI.
 
     /de/login/ counts as /login/, and /items/7.json as /items/7. FORCE_SCRIPT_NAME is no part of the path. Under
     ASGI, the view of a refundable request gets up to a minute to answer after its visitor has left.
@@ -64,7 +64,13 @@ class WeirMiddleware:
         options = _options()
         parts = {name: options[name] for name in _PARTS}
         self._gate = Gate(
-            options["client"], parts, options["revoke_session"], options["on_notice"], _REMEDY, _PROXY_REMEDY
+            options["client"],
+            parts,
+            options["revoke_session"],
+            options["on_notice"],
+            _REMEDY,
+            _PROXY_REMEDY,
+            options["max_waiting"],
         )
         self._get_response = get_response
 
@@ -105,15 +111,16 @@ class WeirMiddleware:
                 self._gate.settle(http, request, outcome, response.status_code)
             return response
 
-        preflight = http.method == "OPTIONS" and is_preflight(http.method, http.headers.get)  # headers is built lazily
-        decision = self._gate.decide(http, request, outcome, preflight)
+        method = http.method  # the view may change it
+        preflight = method == "OPTIONS" and is_preflight(method, http.headers.get)  # headers is built lazily
+        decision = self._gate.decide(http, request, outcome, preflight, precedes_work=True)
         if not decision:
             return _refusal(decision, http.method)
 
         with ReleaseOnError(outcome.permit):
             outcome.permit._admit(request)
             response = self._respond(http, outcome) if decision.refundable else self._get_response(http)
-            if http.method != request["method"]:
+            if http.method != method:
                 outcome.note_override(http.method)
             return _finish(response, http, decision, outcome.permit)
 

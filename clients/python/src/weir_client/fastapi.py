@@ -6,6 +6,7 @@ from typing import Annotated, Any
 from fastapi import Depends, HTTPException, Response, WebSocketException, status
 from fastapi.requests import HTTPConnection
 
+from ._async_client import AsyncClient
 from ._middleware import REFUSED, refusal
 from ._middleware._forms import COUNTED, VISIT, fail_if_excused, warn_of_early_count
 from ._middleware._opaque import attached
@@ -14,7 +15,7 @@ from ._types import Decision
 __all__ = ["limit", "refuse"]
 
 
-def limit(caller: Callable[..., object]) -> Callable[..., Awaitable[None]]:
+def limit(caller: Callable[..., object], *, client: AsyncClient | None = None) -> Callable[..., Awaitable[None]]:
     """Return a dependency that counts the request. caller is a dependency, too, and returns a Caller or None.
 
     The application needs asgi.WeirMiddleware, which has the client and the other options. It sends the headers
@@ -22,7 +23,11 @@ def limit(caller: Callable[..., object]) -> Callable[..., Awaitable[None]]:
 
     A refusal then replaces the application's answer, such as a 401. An unknown path keeps its 404, even if its bucket
     needs an account.
+
+    client replaces that of the middleware when this dependency counts, so that a login can fail closed.
     """
+    if client is not None and not isinstance(client, AsyncClient):
+        raise TypeError("client: FastAPI needs a weir_client.AsyncClient")
 
     async def admit(connection: HTTPConnection, sender: Annotated[Any, Depends(caller)]) -> None:
         scope = connection.scope
@@ -37,7 +42,7 @@ def limit(caller: Callable[..., object]) -> Callable[..., Awaitable[None]]:
                 "and avoid FastAPI 0.137.0 and 0.138.0, which hide some routes",
             )
             return
-        decision = await visit.admit(scope, sender)
+        decision = await visit.admit(scope, sender, client)
         if decision:
             return
         # These only stop the handler. The middleware replaces their response.

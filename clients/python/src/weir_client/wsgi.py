@@ -31,7 +31,9 @@ class WeirMiddleware:
     REMOTE_ADDR by default. revoke_session runs before each refusal with that effect, so it must be safe to repeat.
     on_notice gets a decision with an effect such as notify:monthly:80.
 
-    If a bucket has a `wait`, the middleware sleeps until the request's turn.
+    If a window has a `wait`, the middleware sleeps until the request's turn. A request that waits for a slot occupies
+    a thread, so none does by default. max_waiting lets so many wait in each process; keep it below the number of
+    threads. Only gunicorn and Werkzeug show that a visitor has left, so elsewhere its handler still runs.
 
     cors returns the CORS headers for a request, as flask_cors(app) and django_cors() do. The middleware adds
     them to refusals, and answers preflights with them, without asking weir or the application.
@@ -65,12 +67,13 @@ class WeirMiddleware:
         revoke_session: Callable[[WSGIEnvironment, Decision], object] | None = None,
         on_notice: Callable[[WSGIEnvironment, Decision], object] | None = None,
         cors: Cors | None = None,
+        max_waiting: int | None = None,
     ) -> None:
         if not isinstance(client, Client):
             raise TypeError("client: WSGI needs a weir_client.Client")
         self.app = app
         parts = {"caller": caller, "params": params, "costs": costs, "details": details}
-        self._gate = Gate(client, parts, revoke_session, on_notice, _REMEDY, _PROXY_REMEDY)
+        self._gate = Gate(client, parts, revoke_session, on_notice, _REMEDY, _PROXY_REMEDY, max_waiting)
         self._cors = cors
         check_functions({"cors": cors}, may_be_async=False)
 
@@ -101,7 +104,7 @@ class WeirMiddleware:
             return self._refuse(response if decision else decision, environ, start_response)
         if is_deferred:
             return self._run_deferred(request, outcome, environ, start_response)
-        decision = self._gate.decide(environ, request, outcome, preflight)
+        decision = self._gate.decide(environ, request, outcome, preflight, precedes_work=True)
         if not decision:
             return self._refuse(decision, environ, start_response)
 

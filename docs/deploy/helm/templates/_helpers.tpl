@@ -57,11 +57,11 @@ Istio's ambient mode tunnels all traffic through port 15008, so a network policy
 {{- end }}
 
 {{/*
-Memory in MiB. A node gives half of it to buckets, 5.8 million in each GiB. The other half must hold the customers
+Memory in MiB. A node gives half of it to buckets, 5.7 million in each GiB. The other half must hold the customers
 and 128 MiB for the rest.
 */}}
 {{- define "weir.memoryMiB" -}}
-{{- $buckets := div (mul .Values.size.buckets 1024) 5800000 -}}
+{{- $buckets := div (mul .Values.size.buckets 1024) 5700000 -}}
 {{- $customers := add 128 (div (mul .Values.size.customers 1100) 1048576) -}}
 {{ int .Values.size.memoryMiB | default (max 1024 $buckets (mul 2 $customers)) }}
 {{- end }}
@@ -153,4 +153,27 @@ resources:
 
 {{- define "weir.policy" -}}
 {{ required "set the policy, as with --set-file policy=limits.yaml; weir policy init prints one" .Values.policy | toJson }}
+{{- end }}
+
+{{/*
+The names of weir's namespaces, separated by spaces. It is empty without policies. Helm keeps an entry that
+"--set policies.NAME=null" has removed as null, so such entries do not count.
+*/}}
+{{- define "weir.namespaces" -}}
+{{- $names := list -}}
+{{- range $name, $text := .Values.policies -}}
+  {{- if kindIs "string" $text -}}
+    {{- $names = append $names $name -}}
+  {{- end -}}
+{{- end -}}
+{{ join " " $names }}
+{{- end }}
+
+{{/* The files of the folder of policies, in JSON. */}}
+{{- define "weir.policyFolder" -}}
+{{- $files := dict "default.yaml" .Values.policy -}}
+{{- range include "weir.namespaces" . | splitList " " -}}
+  {{- $_ := set $files (print . ".yaml") (get $.Values.policies .) -}}
+{{- end -}}
+{{ toJson $files }}
 {{- end }}

@@ -27,6 +27,7 @@
 {{- $memory := include "weir.memoryMiB" . }}
 {{- $memoryLimit := include "weir.podSpecMemoryMiB" . | int | default $memory }}
 {{- $scheme := include "weir.scheme" . | upper }}
+{{- $hasNamespaces := include "weir.namespaces" . | empty | not }}
 
 {{- /* WEIR_EXPECT does not follow replicas above three, because a change would restart pods while others leave. */}}
 {{- $env := dict
@@ -47,6 +48,9 @@
   "WEIR_LOG_FORMAT" "json"
   "GOMEMLIMIT" (printf "%dMiB" (div (mul $memoryLimit 900) 1024))
 }}
+{{- if $hasNamespaces }}
+  {{- $_ := set $env "WEIR_POLICY" "/etc/weir/policy/" }}
+{{- end }}
 {{- if $v.primary }}
   {{- $_ := set $env "WEIR_PRIMARY" (print $name "-0") }}
 {{- end }}
@@ -97,13 +101,17 @@ containers:
   - name: weir
     {{- include "weir.container" . | nindent 4 }}
     env:
+      {{- if not (hasKey $env "WEIR_NAME") }}
       - {name: WEIR_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+      {{- end }}
+      {{- if not (hasKey $env "WEIR_ADVERTISE") }}
       - {name: WEIR_ADVERTISE, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
+      {{- end }}
       {{- if not (hasKey $env "WEIR_AVAILABILITY_ZONE") }}
       - {name: WEIR_AVAILABILITY_ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}}
       {{- end }}
-      {{- with $v.webhook.existingSecret }}
-      - {name: WEIR_WEBHOOK, valueFrom: {secretKeyRef: {name: {{ quote . }}, key: url}}}
+      {{- if and $v.webhook.existingSecret (not (hasKey $env "WEIR_WEBHOOK")) }}
+      - {name: WEIR_WEBHOOK, valueFrom: {secretKeyRef: {name: {{ quote $v.webhook.existingSecret }}, key: url}}}
       {{- end }}
       {{- range $key, $value := $env }}
       - {name: {{ $key }}, value: {{ quote $value }}}
@@ -151,7 +159,7 @@ containers:
       {{- end }}
 volumes:
   - name: policy
-    configMap: {name: {{ $name }}}
+    configMap: {name: {{ $name }}{{ if $hasNamespaces }}-policies{{ end }}}
   - name: secrets
     secret: {secretName: {{ include "weir.secret" . | quote }}, defaultMode: 0440}
   {{- if $v.tls.enabled }}

@@ -1,6 +1,9 @@
 {{- /* The new image checks the new policy before anything else changes. If it fails, Helm prints its log. */}}
 {{- $name := print (include "weir.name" .) "-check" }}
 {{- $files := dict "policy" (dict "policy.yaml" .Values.policy) }}
+{{- if include "weir.namespaces" . }}
+  {{- $files = dict "policies" (include "weir.policyFolder" . | fromJson) }}
+{{- end }}
 {{- with .Values.envoy.limits }}
   {{- $_ := set $files "envoy" . }}
 {{- end }}

@@ -36,7 +36,7 @@ spec:
     timeout: 5s
     headersToExtAuth: {{ concat (list "x-forwarded-for" "accept-language") .headers | toJson }}
     http:
-      path: /v1/forward-auth
+      path: {{ with .policy }}/ns/{{ . }}{{ end }}/v1/forward-auth
       backendRefs:
         - {name: {{ $name }}, namespace: {{ quote $.Release.Namespace }}, port: 8080}
       backendSettings:

@@ -25,6 +25,20 @@ nodes with and without TLS cannot call each other, so replacing them one by one 
     {{- fail (include "weir.tlsSteps" $) }}
   {{- end }}
 {{- end }}
+{{- $namespaces := include "weir.namespaces" . | splitList " " | compact }}
+{{- if has "default" $namespaces }}
+  {{- fail "policies.default: give default.yaml as the value policy" }}
+{{- end }}
+{{- range $name, $text := $v.policies }}
+  {{- if and (kindIs "string" $text) (not (regexMatch "^[a-z][a-z0-9_-]{0,31}$" $name)) }}
+    {{- fail (printf "policies: %q is no name of a namespace; write up to 32 lower-case letters, digits, - and _, begin with a letter, and leave out .yaml" $name) }}
+  {{- end }}
+{{- end }}
+{{- with $v.envoyGateway.policy }}
+  {{- if not (has . $namespaces) }}
+    {{- fail (printf "envoyGateway.policy: policies has no entry %q" .) }}
+  {{- end }}
+{{- end }}
 {{- if and $v.webhook.url $v.webhook.existingSecret }}
   {{- fail "set either webhook.url or webhook.existingSecret" }}
 {{- end }}

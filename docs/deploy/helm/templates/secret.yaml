@@ -13,6 +13,9 @@ The Secret is a hook, and so no part of the release: no upgrade, rollback or uni
 {{- range list "decide" "metrics" "overrides" "support" "admin" }}
   {{- $_ := set $tokens . (randAlphaNum 43) }}
 {{- end }}
+{{- range include "weir.namespaces" . | splitList " " | compact }}
+  {{- $_ := set $tokens (print "decide:" .) (randAlphaNum 43) }}
+{{- end }}
 apiVersion: v1
 kind: Secret
 metadata:
@@ -28,7 +31,7 @@ stringData:
     {{ $role }} {{ $token }}
     {{- end }}
   {{- range $role, $token := $tokens }}
-  {{ $role }}-token: {{ quote $token }}
+  {{ replace ":" "-" $role }}-token: {{ quote $token }}
   {{- end }}
   webhook-secret: whsec_{{ randBytes 32 }}
 {{- end }}

@@ -1,4 +1,22 @@
-{{- /* It spends a limit of its own through the Service, so it works with every policy and touches no customer. */ -}}
+{{- /* The commands that spend a limit at $URL until weir refuses. */ -}}
+{{- define "weir.testSteps" -}}
+for allowed in true true false; do
+  answer=$(curl -sS -m 30 --retry 5 --retry-connrefused "$URL" -H "Authorization: Bearer $token" \
+    -H 'Content-Type: application/json' -d '{"checks": [{"key": "helm-test-'"$KEY"'", "limit": 2, "window": "1h"}]}')
+  echo "$answer"
+  case $answer in
+    "{\"allowed\":$allowed,"*'"degraded":false'*) ;;
+    *) echo "want allowed: $allowed, degraded: false"; exit 1 ;;
+  esac
+done
+{{- end }}
+
+{{- /*
+The pod spends a limit of its own through the Service, so it works with every policy and touches no customer. With policies,
+it does so in each of weir's namespaces.
+*/}}
+{{- $api := print (include "weir.scheme" .) "://" (include "weir.name" .) ":8080" }}
+{{- $namespaces := include "weir.namespaces" . -}}
 apiVersion: v1
 kind: Pod
 metadata:
@@ -14,7 +32,11 @@ spec:
       {{- include "weir.restricted" . | nindent 6 }}
       {{- include "weir.small" . | nindent 6 }}
       env:
-        - {name: URL, value: "{{ include "weir.scheme" . }}://{{ include "weir.name" . }}:8080/v1/check"}
+        {{- if $namespaces }}
+        - {name: API, value: "{{ $api }}"}
+        {{- else }}
+        - {name: URL, value: "{{ $api }}/v1/check"}
+        {{- end }}
         - {name: KEY, valueFrom: {fieldRef: {fieldPath: metadata.uid}}}
         {{- if .Values.tls.enabled }}
         - {name: CURL_CA_BUNDLE, value: /etc/weir/ca.crt}
@@ -24,15 +46,15 @@ spec:
         - -ec
         - |
           token=$(cat /etc/weir/token)
-          for allowed in true true false; do
-            answer=$(curl -sS -m 30 --retry 5 --retry-connrefused "$URL" -H "Authorization: Bearer $token" \
-              -H 'Content-Type: application/json' -d '{"checks": [{"key": "helm-test-'"$KEY"'", "limit": 2, "window": "1h"}]}')
-            echo "$answer"
-            case $answer in
-              "{\"allowed\":$allowed,"*'"degraded":false'*) ;;
-              *) echo "want allowed: $allowed, degraded: false"; exit 1 ;;
-            esac
+          {{- if $namespaces }}
+          for namespace in {{ $namespaces }}; do
+            URL=$API/ns/$namespace/v1/check
+            echo "$URL"
+            {{- include "weir.testSteps" . | nindent 12 }}
           done
+          {{- else }}
+          {{- include "weir.testSteps" . | nindent 10 }}
+          {{- end }}
           echo "weir has allowed two requests, and refused the third"
       volumeMounts:
         - {name: credentials, mountPath: /etc/weir, readOnly: true}

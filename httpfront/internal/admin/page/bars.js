@@ -2,7 +2,7 @@
 
 import { allBuckets } from "./limits.js";
 import { canRefund, offerRefund } from "./refund.js";
-import { $, children, mark, whole, write } from "./shared.js";
+import { $, children, mark, routeOf, whole, write } from "./shared.js";
 import { dateOf } from "./values.js";
 
 // shareOf rounds down, so that only a full quota shows 100 %.
@@ -47,8 +47,8 @@ export function useOf(l) {
 
 export const needsOf = ({ needs }) => `needs ${needs.join(" or ")}`;
 
-export const leftOf = ({ remaining, too_costly: { route, cost } }) =>
-  `${whole.format(remaining)} left; ${route} costs ${whole.format(cost)}`;
+export const leftOf = ({ remaining, too_costly: costly }) =>
+  `${whole.format(remaining)} left; ${routeOf(costly)} costs ${whole.format(costly.cost)}`;
 
 // fill sets the length of the bar in a node.
 export function fill(node, { used, limit }) {
@@ -113,7 +113,7 @@ export function showBars({ limits, incomplete, verdict, overrides }, subject) {
     const isAssumed = unknownsIn(l).length > 0;
     const doubts = [
       l.unread && "No node answered for this count.",
-      l.estimated && "This is the estimate of a full node. It may be too high, and no refund or reset lowers it.",
+      l.estimated && "This is the estimate of a full node. It may be too high.",
       isLow && "The count may be too low.",
       l.too_costly && `${leftOf(l)}.`,
       !l.enforced && "In shadow mode, so it refuses nothing.",

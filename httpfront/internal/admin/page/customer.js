@@ -73,11 +73,16 @@ function notesOf(answer) {
   ].filter(Boolean);
 }
 
+// mayPass reports whether a question has failed for a reason that can end, such as a restart of the node.
+const mayPass = ({ problem, isRefused }) => problem && !isRefused;
+
 async function load() {
   const request = ++latest;
   askedAt = performance.now();
-  const [{ answer: raw, problem }, past] = await Promise.all([read("v1/why", { ...subject, limits: true }), readPast(subject)]);
+  const [why, past] = await Promise.all([read("v1/why", { ...subject, limits: true }), readPast(subject)]);
   if (request !== latest) return;
+  const { answer: raw, problem } = why;
+  if ([why, past.history, past.previous].some(mayPass)) askedAt = -Infinity; // ask again as soon as the node answers the page
   $("standing").hidden = !raw;
   write($("customer-time"), raw ? `at ${clock(Date.now() / 1000, exact)}` : "");
   if (!raw) {

@@ -5,7 +5,7 @@ import { allBuckets, allCredentials } from "./limits.js";
 import { asOf, bucketsOf, consequencesOf, effectOf } from "./overrides.js";
 import { $, children, create, nodeTime, write } from "./shared.js";
 import { isCustomer, labelOf } from "./subjects.js";
-import { dateOf, InputError, parseAmount, parseEnd } from "./values.js";
+import { dateOf, InputError, parseAmount, parseEnd, parseReason } from "./values.js";
 
 // Each kind of change has its fields, a hint, and the terms of its override.
 const kinds = {
@@ -38,6 +38,8 @@ const kinds = {
 
 // The input for each field that the node may object to.
 const inputs = { extra: "amount", limits: "amount", flags: "plan", billing_day: "day", until: "until", for: "until", reason: "note" };
+
+const maxBlockReason = 128; // bytes
 
 let subject = null;
 let suffix = ""; // of the next override's name
@@ -145,7 +147,7 @@ async function addOverride() {
   const terms = kinds[kind].terms();
   const end = !endsWithPeriod() && parseEnd($("until"), nodeTime());
   const ending = endsWithPeriod() ? { until_period_end: true } : { until: end ? new Date(end * 1000).toISOString() : undefined };
-  const body = { ...subject, name: `${kind}-${suffix}`, ...terms, ...ending, reason: $("note").value.trim() };
+  const body = { ...subject, name: `${kind}-${suffix}`, ...terms, ...ending, reason: parseReason($("note")) };
   const done = (answer) => {
     const o = answer.overrides.find(({ name }) => name === body.name) ?? body; // it may have ended already
     return `${labelOf(body)} has ${effectOf(o)}, ${o.until ? `until ${dateOf(o.until)}` : "with no end"}. ${consequencesOf(answer, body)}`.trim();
@@ -164,7 +166,7 @@ async function block() {
   const ofAccount = (chosen ? [chosen] : allCredentials()).map((credential) => ({ caller: { account, credential, application } }));
   const targets = account ? ofAccount : [ip ? { caller: { ip } } : subject];
   const what = `${labelOf(subject)}${chosen ? asOf({ credential: chosen, application }) : ""} until ${dateOf(end * 1000)}`;
-  const terms = { for: `${end - nodeTime()}s`, reason: $("note").value.trim() };
+  const terms = { for: `${end - nodeTime()}s`, reason: parseReason($("note"), maxBlockReason) };
   const harm = subject.params ? await harmOf({ ...subject, name: "block", blocked: true, for: terms.for }) : "";
   if (!(await confirmed(`Block ${what}? ${harm}`.trim(), "Block"))) return false;
   return send({ path: "v1/block", bodies: targets.map((target) => ({ ...target, ...terms })), inputs, done: `Blocked ${what}.` });

@@ -2,9 +2,10 @@
 // that have changed. It stores only the token, until the tab closes.
 
 import { updateCustomer } from "./customer.js";
-import { learn } from "./limits.js";
+import { allNamespaces, isGlobal, learn } from "./limits.js";
 import { updateQuotas } from "./quotas.js";
-import { offerKeySearch } from "./search.js";
+import { showLatestStart } from "./refusals.js";
+import { adaptSearch } from "./search.js";
 import {
   $, AccessError, children, clock, create, draw, duration, exact, get, list, login, mark, moment, number, percent, read, rows, setNodeTime, tenth, tick, whole, write,
 } from "./shared.js";
@@ -85,7 +86,7 @@ let harmTraffic = ""; // the result of trafficOf at that time
 
 function harmOf({ decided, refused, shadow, exhausted: e }) {
   const share = `${whole.format(refused)} of ${whole.format(decided)} requests (${percent(refused, decided)})`;
-  const counted = e && `${whole.format(e.customers)} of ${e.complete ? "" : "the "}${whole.format(e.of)}${e.complete ? "" : " that could be read in time"}`;
+  const counted = e && `${whole.format(e.customers)} of ${e.complete ? "" : "the "}${whole.format(e.of)}${e.complete ? "" : " that could be read"}`;
   return [
     decided ? `Refused in the last minute: ${share}.` : "No request was decided in the last minute, not counting the last 5 seconds.",
     shadow > 0 && `Shadow mode would refuse ${whole.format(shadow)} more.`,
@@ -288,6 +289,18 @@ function members({ cluster, activity }) {
   children($("cluster-notes"), cluster.notes ?? [], () => create("p"), (node, note) => write(node, note.text + "."));
 }
 
+function namespaces() {
+  const all = allNamespaces();
+  $("namespaces").hidden = all.length < 2;
+  rows("namespace-list", all.map((ns) => [
+    ns.namespace || "default",
+    ns.unavailable ? { text: "unavailable: this node has no valid file", kind: "word broken" } : { text: "in force", kind: "word" },
+    ns.unavailable ? "–" : whole.format(ns.routes.length),
+    ns.unavailable ? "–" : whole.format(ns.buckets.filter((b) => !isGlobal(b.bucket)).length),
+    { text: ns.shared_buckets?.join(", ") ?? "–", kind: "word" },
+  ]));
+}
+
 // ---- regular updates ----
 
 let last = null; // the data of the last update
@@ -306,14 +319,15 @@ function show(data) {
   $("login").hidden = true;
   $("forget").hidden = !sessionStorage.getItem("token");
   setNodeTime(Math.floor(Date.parse(session.time) / 1000));
-  offerKeySearch();
+  adaptSearch(session.proxy);
+  showLatestStart(session.latest_start);
   updateCustomer();
   updateQuotas();
 }
 
 function showCluster(data) {
   showMessages(verdict(data));
-  for (const part of [harm, strips, minutes, ring, members, showTop]) part(data);
+  for (const part of [harm, strips, minutes, ring, members, namespaces, showTop]) part(data);
   arrange(data.cluster.faults.length > 0);
 }
 

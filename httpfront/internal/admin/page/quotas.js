@@ -102,7 +102,7 @@ async function download() {
     after = answer.next;
   } while (after);
   const words = ["usage", filter.bucket, filter.previous && "previous", filter.above && `above-${filter.above}`, gaps.size && "incomplete"];
-  const name = `${words.filter(Boolean).join("-")}.csv`;
+  const name = `${words.filter(Boolean).join("-").replaceAll("/", "-")}.csv`; // a bucket may be called shop/monthly
   save(name, usageCSV(usage, parts));
   write($("downloaded"), `${name} has ${quotas(usage.length)}.${gaps.size ? ` It is incomplete: ${[...gaps].join("; ")}.` : ""}`);
 }

@@ -3,7 +3,7 @@
 import { countOf, leftOf, nameOf, needsOf } from "./bars.js";
 import { isBucket, showBucket } from "./limits.js";
 import { asOf, joinBlocks } from "./overrides.js";
-import { $, authorOf, duration, exact, hour, isSupport, mark, number, rows, write } from "./shared.js";
+import { $, authorOf, duration, exact, hour, isSupport, mark, number, routeOf, rows, write } from "./shared.js";
 import { decodeParams, hasOnlyParams, labelOf } from "./subjects.js";
 import { dateOf } from "./values.js";
 
@@ -15,7 +15,7 @@ function cause(r) {
   const causes = {
     bucket: `by ${bucketOf(r)}`,
     concurrency: `by ${bucketOf(r)}, with too many requests in progress`,
-    global: "by the global limit",
+    global: `by the global limit${r.namespace ? ` of ${r.namespace}` : ""}`,
     blocked: "by a block",
     full: "because a node had no capacity for another count",
     unreachable: "because no node could decide",
@@ -25,7 +25,7 @@ function cause(r) {
 }
 
 function details(r) {
-  const who = [r.route, r.credential && `as ${r.credential}`, r.ip && `from ${r.ip}`].filter(Boolean).join(" ");
+  const who = [routeOf(r), r.credential && `as ${r.credential}`, r.ip && `from ${r.ip}`].filter(Boolean).join(" ");
   return `(${[who, `${number(r.count)} ${r.count === 1 ? "time" : "times"} since ${hour(r.first)}`].filter(Boolean).join(", ")})`;
 }
 
@@ -46,6 +46,7 @@ function exhausted(l, subject) {
   if (l.too_costly) return `${name} has ${leftOf(l)}.`;
   if (l.limit === 0) return `${name} has the limit 0, which is a ban.`;
   if (l.blocked_until) return `${name} blocks it until ${dateOf(l.blocked_until)}, for exceeding the limit.`;
+  if (l.wait) return `${name} has ${countOf(l)} requests in progress. Further ones wait up to ${duration(l.wait)} for a slot.`;
   if (l.kind === "slots") return `${name} has ${countOf(l)} requests in progress.`;
   const wait = l.kind === "period" ? `It returns on ${dateOf(l.ends)}` : `The next request fits in ${duration(l.retry_after)}`;
   return `${name} is used up, ${countOf(l)}. ${wait}.`;
@@ -59,12 +60,14 @@ function recurs(r) {
 // refusedNow words the first cause in the node's verdict. It returns "" if there is none.
 function refusedNow({ verdict: { state, limits, refusals }, blocks }, subject) {
   if (state === "blocked") return blocked(blocks);
-  const l = limits.find((l) => !l.unlisted) ?? limits[0];
+  const listed = limits.filter((l) => !l.unlisted);
+  const l = listed.find((l) => !l.wait) ?? listed[0] ?? limits[0]; // a refusal matters more than a wait
+  const outcome = l?.wait ? "Waiting" : "Refused";
   const [r] = refusals.toSorted((a, b) => b.count - a.count);
   const except = l?.exempts ? " Exempt networks pass." : "";
   if (l?.unlisted) return `No route lists ${l.bucket}, so only requests that name it are refused: ${exhausted(l, subject)}${except}`;
-  if (state === "limited") return l ? `Refused: ${exhausted(l, subject)}${except}` : `Limited now: ${recurs(r)}`;
-  if (l) return `Refused, unless its requests bring a higher limit: ${exhausted(l, subject)}${except}`;
+  if (state === "limited") return l ? `${outcome}: ${exhausted(l, subject)}${except}` : `Limited now: ${recurs(r)}`;
+  if (l) return `${outcome}, unless its requests bring a higher limit: ${exhausted(l, subject)}${except}`;
   return r ? `One unit passes, but a cost of ${number(r.oversized)} is ${recurs(r)}` : "";
 }
 
@@ -81,6 +84,12 @@ function notRefused({ verdict, refusals: [r], missing, incomplete, unexamined, i
   const isNetwork = subject.ip?.includes("/");
   if (isNetwork) return "weir remembers no recent refusal of a caller without an account. Accounts in this network were not examined.";
   return "Not limited now, and weir remembers no recent refusal.";
+}
+
+// showLatestStart says from when on the nodes remember all refusals, if one has started recently.
+export function showLatestStart(start) {
+  const loss = "Nodes keep refusals only in memory, so earlier ones may be missing.";
+  write($("forgotten"), start && `A node has started at ${hour(start)}. ${loss}`);
 }
 
 let shown = { refusals: [] };
@@ -101,12 +110,12 @@ export function showRefusals(answer, subject) {
     number(r.count),
     hour(r.last, exact),
     r.retry_after > 0 ? duration(r.retry_after) : ["no_identity", "blocked"].includes(r.reason) ? "–" : "now",
-    ...[r.route, [r.credential, r.application].filter(Boolean).join(" "), r.ip].map((text) => ({ text: text || "–", kind: "word" })),
+    ...[routeOf(r), [r.credential, r.application].filter(Boolean).join(" "), r.ip].map((text) => ({ text: text || "–", kind: "word" })),
     ...(hasAccounts ? [{ text: r.account ?? "–", kind: "word account" }] : []),
   ];
   rows("refusals", answer.refusals.map(row));
   const caller = (r) => (r.account ? `account ${r.account}` : r.caller_hash && `caller ${r.caller_hash}`);
-  const request = (r) => [bucketOf(r), r.route, caller(r), r.ip].filter(Boolean).join(", ");
+  const request = (r) => [bucketOf(r), routeOf(r), caller(r), r.ip].filter(Boolean).join(", ");
   $("would").hidden = !answer.shadow;
   rows(
     "would-refuse",

@@ -112,6 +112,8 @@ export function rows(table, all) {
 export const list = (names) => new Intl.ListFormat("en").format(names);
 // authorOf marks an author that is not the name of a token.
 export const authorOf = ({ by, verified }) => (by && !verified ? `${by} (unverified)` : by);
+// routeOf names a route as operators see it, such as "shop: GET /search". A request may have a namespace without a route.
+export const routeOf = ({ namespace, route }) => (namespace ? `${namespace}: ${route || "–"}` : route);
 export const whole = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
 export const tenth = new Intl.NumberFormat("en", { maximumFractionDigits: 1 });
 const short = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 4 });

@@ -2,11 +2,11 @@
 
 import { limitOf } from "./bars.js";
 import { allBuckets } from "./limits.js";
-import { $, authorOf, exact, hour, list, mark, moment, number, percent, read, rows, write } from "./shared.js";
+import { $, authorOf, exact, hour, list, mark, moment, number, percent, read, routeOf, rows, write } from "./shared.js";
 import { decodeParams, labelOf, linkTo } from "./subjects.js";
 
 /** @typedef {{text: string, link?: string, kind?: string, note?: string}} Cell */
-/** @typedef {{ip?: string, route?: string, credential?: string, count: number}} Refusal */
+/** @typedef {{ip?: string, namespace?: string, route?: string, credential?: string, count: number}} Refusal */
 /** @typedef {Record<string, any>} Answer An object of the admin API; OpenAPI has its fields. */
 
 const interval = 30000; // milliseconds between two questions about a caller; each asks every node
@@ -57,8 +57,8 @@ function callerOf({ caller_hash: hash, ip }) {
 
 /** @type {(caller: Answer) => Cell} */
 function refusedOf({ account, caller_hash: hash }) {
-  const { ip, route, credential } = origins.get(hash)?.refusal ?? {};
-  const note = [route, credential && ip && `from ${ip}`].filter(Boolean).join(" ");
+  const { ip, namespace, route, credential } = origins.get(hash)?.refusal ?? {};
+  const note = [routeOf({ namespace, route }), credential && ip && `from ${ip}`].filter(Boolean).join(" ");
   if (account) return { text: `${labelOf({ account })}, blocked`, link: linkTo({ account }), note };
   return { ...callerOf({ caller_hash: hash, ip: !credential && ip }), note };
 }
@@ -120,9 +120,9 @@ function showBusiest() {
   rows("busy-callers", callers.length ? callers.map((c) => [callerOf(c), ...counts(c)]) : [["None stands out", "", ""]]);
   const missing = b.missing.length ? ` Requests to ${list(b.missing)} may be missing: no answer.` : "";
   for (const node of document.querySelectorAll(".sample")) write(node, `Estimated from a sample of 1 in ${b.sample} requests.${missing}`);
-  if (first)
-    glance("first-busy", callerOf(first), `about ${number(first.requests)} requests, ${percent(first.requests, b.requests)} of all`);
-  else glance("first-busy", { text: "Nobody stands out" });
+  const note = b.unexamined > b.requests ? "Most calls are checks or the like, which this does not examine." : "";
+  const figure = first && `about ${number(first.requests)} requests, ${percent(first.requests, b.requests)} of all`;
+  glance("first-busy", { ...(first ? callerOf(first) : { text: "Nobody stands out" }), note }, figure);
 }
 
 /**

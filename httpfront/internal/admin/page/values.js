@@ -16,6 +16,16 @@ export function parseAmount({ id, value }) {
   return amount;
 }
 
+// parseReason reads the field with the reason of a change. The node keeps at most so many bytes of it.
+export function parseReason({ id, value }, maxBytes = 256) {
+  const reason = value.trim();
+  const { read: fitting } = new TextEncoder().encodeInto(reason, new Uint8Array(maxBytes));
+  const excess = [...reason.slice(fitting)].length;
+  if (excess === 0) return reason;
+  const characters = `${excess} ${excess === 1 ? "character" : "characters"}`;
+  throw new InputError(id, `This reason is too long. Shorten it by ${characters}, or give only the number of a ticket.`);
+}
+
 const day = 86400;
 const weekdays = ["sunday", "monday", "tuesday", "wednesday", "thursday", "friday", "saturday"];
 const units = [

@@ -1,5 +1,6 @@
 """The applications of probe_test.go: those of refunds.py and the stores, set up for one proxy as the manual says."""
 
+import importlib
 import os
 import re
 from pathlib import Path
@@ -32,8 +33,7 @@ def with_flask_limiter() -> Any:
     from flask_limiter import Limiter
     from flask_limiter.util import get_remote_address
 
-    import weir_client.limits  # noqa: F401
-
+    importlib.import_module("weir_client.limits")
     app = Flask(__name__)
     Limiter(get_remote_address, app=app, storage_uri=STORAGE, application_limits=["5/day"])
     app.get("/runs")(refunds.runs)
@@ -46,8 +46,7 @@ def with_slowapi() -> Any:
     from slowapi import Limiter
     from slowapi.util import get_remote_address
 
-    import weir_client.limits  # noqa: F401
-
+    importlib.import_module("weir_client.limits")
     app = FastAPI()
     limiter = Limiter(get_remote_address, storage_uri=STORAGE)
 

@@ -29,6 +29,7 @@ func build(n *fronttest.Node, s fronttest.Setup, log *slog.Logger) fronttest.Fro
 		Log:            log,
 		MaxConnections: s.Connections,
 		Queue:          s.Queue,
+		Tokens:         &n.Tokens,
 		ForwardAuth:    s.ForwardAuth,
 		AdminHosts:     []string{s.Name, "admin.test"},
 		ReloadPolicy:   func() ([]file.Problem, error) { return n.ReloadPolicy() },

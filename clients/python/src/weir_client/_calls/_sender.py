@@ -15,7 +15,8 @@ from ._background import Tests
 from ._health import ClusterHealth
 from ._nodes import LogError, Node, Nodes, Steps
 from ._queue import Job, Queue
-from ._reserve import with_hold
+from ._waiting import AsyncWaits, Waits, release_of
+from ._wire import DECIDE, QUEUE, place_of
 
 
 class Sender:
@@ -30,6 +31,7 @@ class Sender:
         nodes = [Node(address.url, Pool(address), i, health.nodes[i]) for i, address in enumerate(addresses)]
         self._queue = Queue(Nodes(nodes, health, timeout, log_error))
         self._tests = Tests(addresses, health, timeout)
+        self.waits = Waits()
         # It guards the queue and its nodes. With a plain Lock, gevent would switch greenlets inside wait and
         # notify_all while the lock is held, and could then interrupt others while they wait for it.
         self._lock = threading.RLock()
@@ -46,6 +48,7 @@ class Sender:
         self._tests.start()
 
     def close(self) -> None:
+        self.waits.stop()
         with self._lock:
             self._queue.nodes.close()
 
@@ -126,6 +129,7 @@ class AsyncSender:
         nodes = [Node(each.url, AsyncPool(each, self.spawn), i, health.nodes[i]) for i, each in enumerate(addresses)]
         self._queue = Queue(Nodes(nodes, health, timeout, log_error))
         self._tests = Tests(addresses, health, timeout)
+        self.waits = AsyncWaits()
         self._loop = asyncio.get_running_loop()
         self._futures: dict[Job, asyncio.Future[None]] = {}
         self._tasks: set[asyncio.Task[None]] = set()
@@ -155,6 +159,7 @@ class AsyncSender:
         return task
 
     async def aclose(self) -> None:
+        await self.waits.stop()
         self._start()
         while self._tasks:
             await asyncio.wait(self._tasks)
@@ -201,5 +206,6 @@ class AsyncSender:
                 continue
             if answer.refundable and job.undo:
                 job.undo(job, answer)
-            if answer.hold:
-                self.spawn(self.send(Job(job.path, with_hold(orjson.loads(body), "release", answer))))
+            if hold := answer.hold or place_of(answer):
+                path = DECIDE if job.path is QUEUE else job.path
+                self.spawn(self.send(Job(path, release_of(orjson.loads(body), hold))))

@@ -11,6 +11,7 @@ from ._wire import encode, read_answers
 PROBE = encode([{"action": "peek", "checks": [{"key": "weir-client/verify", "limit": 1, "hold": "1s"}]}])
 
 TOKEN_REMEDY = "set the option token to one of role decide from the nodes' --tokens-file"
+NAMESPACE_REMEDY = "end each address in nodes with /ns/NAME, for a NAME.yaml of the nodes that the token may use"
 HTTPS_REMEDY = "use https:// if the node has a --tls-cert"
 
 _CA_LACKS_KEY_USAGE = 92  # OpenSSL's X509_V_ERR_CA_CERT_MISSING_KEY_USAGE
@@ -58,7 +59,7 @@ def judge(address: Address, outcome: Response | OSError, over_tls: Response | OS
             raise answer
         address.name.note_weir(outcome.peer)
     except RequestError as error:
-        return SetupError(f"{url}: {_rejection(error)}")
+        return SetupError(f"{url}: {_rejection(error, address)}")
     except (OSError, AwayError) as error:
         cause = f"{url}: {str(error) or 'timed out'}"
         return SetupError(f"{cause}; {advice}") if (advice := remedy(error)) else AwayError(cause)
@@ -72,11 +73,15 @@ def conclude(findings: Sequence[WeirError | None]) -> None:
         raise kind("\n".join(map(str, errors)))
 
 
-def _rejection(error: RequestError) -> str:
+def _rejection(error: RequestError, address: Address) -> str:
     if isinstance(error, ProxyError):
         return str(error)
     if error.status in (401, 403):
         return f"weir rejected the token: {error}; {TOKEN_REMEDY}"
+    if error.field == "namespace":
+        return f"{error}; {NAMESPACE_REMEDY}"
     if error.status == 400:
         return f"the node is older than this client ({error}); upgrade the nodes first"
+    if address.namespace:
+        return f"{error}; use the address of weir's API, or upgrade the nodes if they know no namespaces"
     return f"{error}; use the address of weir's API, without a path"

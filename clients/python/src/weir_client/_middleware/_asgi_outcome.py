@@ -1,10 +1,13 @@
 """Finds the status of a request to an ASGI application."""
 
+from collections.abc import Callable
+
 from .._async_client import AsyncClient
 from .._permit import AsyncPermit, any_refunded
 from ._asgi_slots import Message, Receive, Scope, Send
 from ._forms import VISIT
 from ._outcome import BaseOutcome, LoginWatch
+from ._read_ahead import ReadAhead, may_read_ahead
 from ._routers import asgi_lacks_route
 
 _STATUS_OF_SOCKET = {"websocket.accept": 101, "websocket.close": 403}
@@ -15,6 +18,7 @@ class AsyncOutcome(BaseOutcome):
 
     permit: AsyncPermit
     _is_disconnected = False
+    read_ahead: ReadAhead | None = None  # only a request that has waited for a slot has one; its end must close it
 
     def __init__(
         self, client: AsyncClient, logins: LoginWatch, app: object, scope: Scope, receive: Receive, send: Send
@@ -24,6 +28,15 @@ class AsyncOutcome(BaseOutcome):
         )
         self._receive = receive
         self._send = send
+
+    def watch(self, wake: Callable[[], None]) -> None:
+        def leave() -> None:
+            self._is_disconnected = True
+            wake()
+
+        if self.read_ahead is None and may_read_ahead(self.meta):
+            self.read_ahead = ReadAhead(self._receive, leave)
+            self._receive = self.read_ahead.receive
 
     async def receive(self) -> Message:
         message = await self._receive()

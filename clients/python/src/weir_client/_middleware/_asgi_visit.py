@@ -1,7 +1,9 @@
 """A request to FastAPI that a dependency counts, after authentication."""
 
 from contextlib import AsyncExitStack
+from copy import copy
 
+from .._async_client import AsyncClient
 from .._types import Caller, Decision
 from ._asgi_gate import AsyncGate
 from ._asgi_outcome import AsyncOutcome
@@ -56,12 +58,15 @@ class AsyncVisit:
                 raise
             await self._conclude(500)  # it may have sent nothing
 
-    async def admit(self, scope: Scope, caller: Caller | None) -> Decision:
+    async def admit(self, scope: Scope, caller: Caller | None, client: AsyncClient | None) -> Decision:
         """Count the request before its handler runs, take its slots, and wait for its turn."""
         if self._is_counted:
             if self._outcome.is_anonymous and (caller or {}).get("account") not in (None, ""):
                 warn_of_cause(self._scope, _COUNTED_EARLIER)
             return self._decision
+        if client:
+            self._gate = copy(self._gate)
+            self._gate.client = self._outcome._client = self._outcome.permit._client = client
         parts = await self._gate.parts(scope)
         parts["caller"] = {**(parts.get("caller") or {}), **(caller or {})}
         request = await self._gate.request(parts, scope, self._target)

@@ -14,7 +14,7 @@ def fails_with_200(header: Callable[[str], str]) -> bool:
     return bool(_CONTENT_TYPE.search(header("content-type")))
 
 
-def time_for_refunds(header: Callable[[str], str]) -> float:
+def time_until_deadline(header: Callable[[str], str]) -> float:
     """Return the seconds after which the caller's own deadline may have passed."""
     timeout = math.inf
     for name, unit in ("grpc-timeout", ""), ("connect-timeout-ms", "m"):

@@ -14,7 +14,7 @@ from .._permit._refunds import Refunds
 from .._types import Decision, Request
 from . import recover
 from ._forms import EXCUSED, EXPLAINED, PERMITS
-from ._grpc import fails_with_200, time_for_refunds
+from ._grpc import fails_with_200, time_until_deadline
 from ._opaque import attach, attached
 from ._stacked import repeated_bucket
 
@@ -76,13 +76,21 @@ class BaseOutcome(abc.ABC):
         if decision.refundable:
             refunds = Refunds(request, decision, asked_at, self._has_left)
             refunds.fails_with_200 = fails_with_200(self._header)
-            refunds.deadline = self._began + time_for_refunds(self._header)
+            refunds.deadline = self.deadline()
             self.permit._open(refunds)
+
+    def deadline(self) -> float:
+        """Return when the visitor's own deadline may have passed."""
+        return self._began + time_until_deadline(self._header)
+
+    def watch(self, wake: Callable[[], None]) -> None:  # noqa: B027 - WSGI has no event for a disconnect
+        """Call wake when the visitor of a request that waits for a slot leaves."""
 
     def note_override(self, method: str | None) -> None:
         """Warn of a method that has changed since the take, unless an inner limit has counted it."""
-        counted = {permit._request["method"] for permit in attached(self.meta, PERMITS, ()) if permit._request}
-        if method not in counted and "HEAD" not in counted:  # routers may serve HEAD as GET
+        counted = {permit._request.get("method") for permit in attached(self.meta, PERMITS, ()) if permit._request}
+        # Routers may serve HEAD as GET. A request without a method has its route or buckets from details.
+        if counted.isdisjoint((method, "HEAD", None)):
             warn_once(
                 "a request's method has changed after the limit, so its route's limit may be evaded; "
                 "run middleware that changes the method or path before weir's"

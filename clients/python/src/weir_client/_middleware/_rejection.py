@@ -23,8 +23,10 @@ def rejection(error: Any) -> Decision | None:
 
 def without_account(parts: dict[str, Any]) -> dict[str, Any]:
     """Return the parts of a request with only the caller's address. Each guess may claim another account."""
-    caller = parts.get("caller") or {}
-    return {**parts, "caller": {"ip": caller.get("ip")}}
+    details = dict(parts.get("details") or {})
+    of_details = details.pop("caller", None) or {}
+    ip = (parts.get("caller") or {}).get("ip") or of_details.get("ip")
+    return {**parts, "caller": {"ip": ip}, "details": details}
 
 
 def _is_instance(error: object, module: str, name: str) -> bool:

@@ -25,7 +25,7 @@ def repeated_bucket(outer: Sequence[BasePermit], request: Request, decision: Dec
 
 
 def _is_repeat(outer: Request, inner: Request) -> bool:
-    if not outer["path"].endswith(inner["path"]):  # the inner one may lack a prefix
+    if not _has_same_target(outer, inner):
         return False
     if any(outer["caller"].get(name) != inner["caller"].get(name) for name in _CALLER_KEYS):
         return False
@@ -33,3 +33,9 @@ def _is_repeat(outer: Request, inner: Request) -> bool:
         return False
     params = inner.get("params", {})  # weir may have read a missing one from the path
     return all(params.get(name, value) == value for name, value in outer.get("params", {}).items())
+
+
+def _has_same_target(outer: Request, inner: Request) -> bool:
+    if "path" in outer and "path" in inner:
+        return outer["path"].endswith(inner["path"])  # the inner one may lack a prefix
+    return all(outer.get(name) == inner.get(name) for name in ("route", "buckets"))

@@ -5,7 +5,8 @@ from typing import NamedTuple
 
 from .._calls._wire import Answer
 from .._errors import RequestError
-from .._types import Decision, Request
+from .._types import Decision, Details, Request
+from ._details import chooses_target
 from ._paths import escape
 
 REDIRECTS = (301, 302, 307, 308)
@@ -21,6 +22,10 @@ class Target(NamedTuple):
     redirects: bool = False
     has_rule: bool = False  # Flask's router has matched it
 
+    def under(self, details: Details | None) -> Target:
+        """Return the target without its written path if details choose what counts, so that none replaces theirs."""
+        return self._replace(written=self.plain) if chooses_target(details) else self
+
 
 class Choice:
     """Decides how a request counts, from the answers to its peeks. Most requests need none.
@@ -34,12 +39,12 @@ class Choice:
     def __init__(self, request: Request, target: Target, may_defer: bool) -> None:
         self._request = request
         self._may_defer = may_defer and target.redirects
-        paths = []
+        self.peeks: list[Request] = []
         if target.written != target.plain:
             paths = [request["path"], escape(target.written), _UNLISTED]
+            self.peeks = [{**request, "path": path, "action": "peek"} for path in paths]
         elif self._may_defer:
-            paths = [request["path"]]
-        self.peeks: list[Request] = [{**request, "path": path, "action": "peek"} for path in paths]
+            self.peeks = [{**request, "action": "peek"}]
 
     def conclude(self, answers: Sequence[Answer]) -> tuple[Request, bool]:
         """Return the request for weir, and whether it is deferred."""

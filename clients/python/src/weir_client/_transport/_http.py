@@ -24,6 +24,11 @@ TIMEOUT_STEPS = 10
 
 _MAX_RESPONSE = 64 << 20
 _URL = re.compile(r"https?://(([\w-]{1,63}\.)*[\w-]{1,63}\.?|\[[\w:.]+\])(:\d+)?(/[\w.~%/-]*)?", re.ASCII)
+_NAMESPACE = re.compile(r"/ns/([^/]+)$")
+
+
+class QueueingPath(str):
+    """A path whose calls have the header Weir-Can-Queue, so that their takes may wait for a slot."""
 
 
 class Address:
@@ -44,6 +49,7 @@ class Address:
         self.port = parts.port or (443 if self.tls else 80)
         self._max_age = max_age
         self._prefix = parts.path.rstrip("/")
+        self.namespace = match[1] if (match := _NAMESPACE.search(self._prefix)) else ""
         self._headers = f"Host: {parts.netloc}\r\nContent-Type: application/json\r\n"
         if token := (token or "").strip("\ufeff \t\r\n"):
             if not re.fullmatch(r"[!-~]+", token):
@@ -55,7 +61,8 @@ class Address:
         return monotonic() + self._max_age * random.SystemRandom().uniform(0.8, 1)
 
     def message(self, path: str, body: bytes) -> bytes:
-        head = f"POST {self._prefix}/{path} HTTP/1.1\r\n{self._headers}Content-Length: {len(body)}\r\n\r\n"
+        opt_in = "Weir-Can-Queue: true\r\n" if type(path) is QueueingPath else ""
+        head = f"POST {self._prefix}/{path} HTTP/1.1\r\n{self._headers}{opt_in}Content-Length: {len(body)}\r\n\r\n"
         return head.encode() + body
 
 

@@ -1,8 +1,12 @@
 # Asks a node with the client that openapi-generator makes. The arguments are its URL and a token.
 require "openapi_client"
+require "uri"
 
 OpenapiClient.configure do |config|
-  config.scheme, config.host = ARGV[0].split("://")
+  url = URI(ARGV[0])
+  config.scheme = url.scheme
+  config.host = "#{url.host}:#{url.port}"
+  config.base_path = url.path
   config.access_token = ARGV[1]
 end
 api = OpenapiClient::DecisionsApi.new

@@ -1,0 +1,2 @@
+# This file has no route, so only the namespace shop can admit a request.
+version: 1

@@ -1,0 +1,17 @@
+package leaky
+
+import "time"
+
+// MaxQueue is the greatest number of requests that can wait for the slots of one count.
+const MaxQueue = 10_000
+
+// Queuing says how a check of [Slots] uses the queue of its count. With the zero value, the check never waits, and gets
+// only a slot that no waiter needs. Package shard keeps the queues.
+type Queuing struct {
+	// Waited is how long the request has waited so far. It gives the request its position in the queue.
+	Waited time.Duration
+	// Length is the number of earlier waiters behind which the request gets no place. It is 0 for a last try.
+	Length int32
+	// KeepsPlace makes the holder store the request's place. Without it, the holder only says whether there would be one.
+	KeepsPlace bool
+}

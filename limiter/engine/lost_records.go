@@ -1,0 +1,92 @@
+package engine
+
+// A node whose file of records is gone usually gets them back from its peers. But if all nodes have lost that file, the
+// overrides and names are gone, and the new records that soon follow would hide that.
+//
+// So such a node notes a mark with two instants from its snapshot: when its newest record was written, and when it last
+// saved. Another node removes the mark if it has had a record from between those instants. A node that had stopped, hung or
+// been cut off earlier has none, and lacks the later records. If no node has one, the mark stays until an operator dismisses it.
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"weir/internal/records"
+)
+
+// A mark lies among the names, and never expires. Its key ends with the two instants, in Unix nanoseconds.
+const (
+	lostRecordsPrefix = gapPrefix + "lost records "
+	lostRecordsKey    = lostRecordsPrefix + "%d %d"
+)
+
+// lostRecords is what a node knows about these marks.
+type lostRecords struct {
+	// marks has a *lossMark for the key of each mark's record.
+	marks sync.Map
+	// newestBeforeMarks is when the newest record was written that this node had at its last review without a mark, in Unix
+	// nanoseconds. That record may have expired since.
+	newestBeforeMarks atomic.Int64
+}
+
+// lossMark is the content of a mark.
+type lossMark struct {
+	// newest is when the node's newest record was written, and saved is when the node last saved. Both are Unix nanoseconds.
+	newest, saved int64
+	// isConfirmed is true if this node has looked for the lost records, and did not have them.
+	isConfirmed atomic.Bool
+}
+
+// covers reports whether a record was written between the mark's instants. The instant 0 stands for no record.
+func (m *lossMark) covers(written int64) bool {
+	return max(m.newest, 1) <= written && written <= m.saved
+}
+
+func (e *Engine) watchLostRecords(r records.Record) {
+	mark := new(lossMark)
+	if _, err := fmt.Sscanf(r.Key, lostRecordsKey, &mark.newest, &mark.saved); err != nil || r.Removed {
+		e.lostRecords.marks.Delete(r.Key)
+		return
+	}
+	e.lostRecords.marks.LoadOrStore(strings.Clone(r.Key), mark)
+}
+
+// NoteLostRecords records that this node has started without the records that it had when it last saved. newest is
+// when the latest of them was written, or the Unix epoch if the snapshot does not say.
+func (e *Engine) NoteLostRecords(newest, saved time.Time) {
+	key := fmt.Sprintf(lostRecordsKey, newest.UnixNano(), max(newest.UnixNano(), saved.UnixNano())) // another clock may be ahead
+	mark := records.Record{Table: records.Names, Key: key, Urgent: true}
+	e.watchLostRecords(mark) // the note takes a moment
+	e.Cluster.RecordSync().Note(mark)
+}
+
+// ReviewLostRecords removes the marks whose records this node has, and confirms the others. A starting node calls it once it
+// has the records of its peers. Each mark costs a pass over all records.
+func (e *Engine) ReviewLostRecords() {
+	set := e.Cluster.Records()
+	newest := set.NewestChange()
+	earlier := e.lostRecords.newestBeforeMarks.Load()
+	for key, value := range e.lostRecords.marks.Range {
+		newest = earlier // a mark is a record, too
+		mark := value.(*lossMark)
+		hasThem := mark.covers(earlier) || set.HasChangeBetween(mark.newest, mark.saved)
+		mark.isConfirmed.Store(!hasThem)
+		if hasThem {
+			e.Cluster.RecordSync().Note(records.Record{Table: records.Names, Key: key.(string), Removed: true, Urgent: true})
+		}
+	}
+	e.lostRecords.newestBeforeMarks.Store(newest)
+}
+
+// LacksRecords reports whether a node has lost its records, and no peer had supplied them at the last review.
+func (e *Engine) LacksRecords() bool {
+	for _, mark := range e.lostRecords.marks.Range {
+		if mark.(*lossMark).isConfirmed.Load() {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,175 @@
+package engine
+
+// The requests of one customer can bring different plans all the time, as from two APIs. Each must not cause a write, but the
+// name must end with the plan of the last one. So when a name churns, every node postpones its writes. It then also writes after
+// a take that agrees with the record, because another node may be about to write an earlier plan. Each node writes for the last
+// time churnDelay after its last take, so the last write of all has the last plan.
+
+import (
+	"cmp"
+	"maps"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"weir/internal/memory"
+	"weir/internal/records/names"
+	"weir/policy"
+)
+
+// A name churns after churnChanges changes by any nodes, until it has had none for churnPause.
+const (
+	churnChanges = 8
+	churnPause   = 15 * time.Second
+	churnDelay   = 3 * time.Second
+	maxChurns    = 1 << 15 // with 1 GiB of memory; the changes of further names are written at once
+)
+
+// churns has the names that have changed lately.
+type churns struct {
+	// churning is the number of entries with enough changes. While it is 0, takes need no lock.
+	churning atomic.Int32
+
+	mu       sync.Mutex // protects byPeriod and its entries
+	byPeriod map[periodID]*churn
+}
+
+// periodID identifies the record of a name.
+type periodID struct {
+	fingerprint uint64
+	label       int64
+}
+
+func periodIDOf(n names.Name) periodID { return periodID{n.Fingerprint(), n.Label()} }
+
+// churn is the recent history of one name.
+type churn struct {
+	changes   int       // changes counts the changes since the last pause of churnPause. The name churns from churnChanges on.
+	changedAt time.Time // changedAt is the time of the last change, by the engine's wall clock.
+
+	// postponed is the name of this node's last take, until its last write. It is "" if no write is due.
+	postponed names.Name
+	expires   time.Time // expires is when the record of postponed expires.
+	takenAt   time.Time // takenAt is the time of that take, by time.Now, which timers follow.
+	hasTimer  bool      // hasTimer is true while a timer runs that will write postponed.
+}
+
+func (c *churn) hasPaused(now time.Time) bool { return now.Sub(c.changedAt) >= churnPause }
+
+// noteChange counts a record that replaces another one of the same period.
+func (e *Engine) noteChange(n names.Name) {
+	now := e.Now()
+	q := &e.churns
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	c := q.byPeriod[periodIDOf(n)]
+	if c == nil {
+		if len(q.byPeriod) >= memory.Scale(maxChurns, e.Cluster.Records().Memory().Own()) {
+			return
+		}
+		c = new(churn)
+		q.byPeriod[periodIDOf(n)] = c
+	}
+	if c.hasPaused(now) {
+		q.calm(c)
+	}
+	c.changes++
+	c.changedAt = now
+	if c.changes == churnChanges {
+		q.churning.Add(1)
+	}
+}
+
+// calm forgets the changes of a name, so that it no longer counts as churning. The caller must hold q.mu.
+func (q *churns) calm(c *churn) {
+	if c.changes >= churnChanges {
+		q.churning.Add(-1)
+	}
+	c.changes = 0
+}
+
+// ConfirmName notes a take that has changed nothing in the name of its period. That matters only if the name churns.
+func (e *Engine) ConfirmName(b *policy.Bucket, n names.Name, now time.Time) {
+	if e.churns.churning.Load() > 0 {
+		n = cmp.Or(e.Names.Written(n, now.Unix()), n)
+		e.postponeName(n, expiryOf(b, n), now)
+	}
+}
+
+// postponeName reports whether the name churns. The node then writes it later.
+func (e *Engine) postponeName(n names.Name, expires, now time.Time) bool {
+	q := &e.churns
+	if q.churning.Load() == 0 {
+		return false
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	c := q.byPeriod[periodIDOf(n)]
+	if c == nil {
+		return false
+	}
+	if c.changes < churnChanges || c.hasPaused(now) {
+		c.postponed = "" // it is older than this take
+		return false
+	}
+	e.Names.Postpone(n, now.Unix())
+	c.postponed = n
+	c.expires = expires
+	c.takenAt = time.Now()
+	if !c.hasTimer {
+		e.startTimer(c, churnDelay)
+	}
+	return true
+}
+
+// startTimer writes the postponed name after a delay, and again churnDelay after a take that comes meanwhile. The caller holds
+// churns.mu.
+func (e *Engine) startTimer(c *churn, delay time.Duration) {
+	c.hasTimer = true
+	time.AfterFunc(delay, func() {
+		e.churns.mu.Lock()
+		defer e.churns.mu.Unlock()
+		c.hasTimer = false
+		e.writePostponed(c)
+		if left := churnDelay - time.Since(c.takenAt); left > 0 && c.postponed != "" {
+			e.startTimer(c, left)
+		} else {
+			c.postponed = ""
+		}
+	})
+}
+
+func (e *Engine) writePostponed(c *churn) {
+	if c.postponed == "" {
+		return
+	}
+	e.Names.Settle(c.postponed)
+	if !e.noteName(c.postponed, c.expires) {
+		e.wait(c.postponed, isNew)
+	}
+}
+
+// forgetChurns forgets the names that have stopped changing.
+func (e *Engine) forgetChurns() {
+	now := e.Now()
+	q := &e.churns
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	maps.DeleteFunc(q.byPeriod, func(_ periodID, c *churn) bool {
+		if c.hasTimer || !c.hasPaused(now) {
+			return false
+		}
+		q.calm(c)
+		return true
+	})
+}
+
+// endChurns writes the postponed names now, which leaves nothing for their timers to do.
+func (e *Engine) endChurns() {
+	e.churns.mu.Lock()
+	defer e.churns.mu.Unlock()
+	for _, c := range e.churns.byPeriod {
+		e.writePostponed(c)
+		c.postponed = ""
+	}
+}

@@ -1,0 +1,101 @@
+package policy
+
+// A node that starts with an invalid file does not know the buckets of that namespace. Their counts and names simply stay.
+// But only the snapshot's note says under which windows and calendars they were counted, and the next snapshot would lose
+// that. So the policy carries that part of the note along, until the file is valid again. It then compares the file with the
+// note, as a start would have.
+
+import (
+	"maps"
+	"slices"
+
+	"weir/internal/calendar"
+	"weir/internal/records/names"
+)
+
+// dormant is what a policy remembers of its unavailable namespaces.
+type dormant struct {
+	// windows has the windows of all rules that the policy lacks, because their IDs do not reveal a namespace.
+	windows windowHistory
+	// counters describes the periods and long quotas, and unreported names those of the periods that lack report.
+	counters   []counter
+	unreported []string
+	// quotas has the same counters as [Policy.DormantQuotas] returns them.
+	quotas []DormantQuota
+}
+
+func (p *Policy) isUnavailable(namespace string) bool {
+	ns := p.otherNamed[namespace]
+	return ns != nil && ns.Unavailable
+}
+
+// keepDormantWindows remembers the part of a history that may belong to an unavailable namespace.
+func (p *Policy) keepDormantWindows(history windowHistory) {
+	p.dormant.windows = nil
+	if p.UnavailableNamespaces() == nil {
+		return
+	}
+	p.dormant.windows = maps.Clone(history)
+	for _, r := range p.namedRules() {
+		delete(p.dormant.windows, r.id)
+	}
+	for _, b := range p.bucketsThatCarry() {
+		delete(p.dormant.windows, plansID(b))
+	}
+}
+
+// appendDormantRecords appends the dormant windows in the format of [Policy.EncodeWindows], one record for each rule.
+func (p *Policy) appendDormantRecords(dst []byte) []byte {
+	for _, id := range slices.Sorted(maps.Keys(p.dormant.windows)) {
+		windows := p.dormant.windows[id]
+		dst = namedRule{id: id}.appendRecord(dst, windows[:min(len(windows), maxRecordWindows)]...)
+	}
+	return dst
+}
+
+// keepDormantCounters remembers those counters of an earlier policy that belong to unavailable namespaces. It returns the
+// others, which the policy can be compared with. The policy must have the calendars of the earlier one.
+func (p *Policy) keepDormantCounters(earlier []counter, unreported []string) (others []counter) {
+	p.dormant = dormant{windows: p.dormant.windows}
+	for _, c := range earlier {
+		if !p.isUnavailable(c.Namespace) {
+			others = append(others, c)
+			continue
+		}
+		if c.isSaved() {
+			p.dormant.counters = append(p.dormant.counters, c)
+			p.dormant.quotas = append(p.dormant.quotas, p.dormantQuota(c, !slices.Contains(unreported, c.Name)))
+		}
+		if slices.Contains(unreported, c.Name) {
+			p.dormant.unreported = append(p.dormant.unreported, c.Name)
+		}
+	}
+	return others
+}
+
+// DormantQuota is a period or a long quota that an unavailable namespace had when the node last knew its file.
+type DormantQuota struct {
+	Name   string // Name is the name that operators know.
+	ID     BucketID
+	Period calendar.Period // Period is zero for a fixed or rolling quota.
+	Report bool            // Report can be true only with a Period.
+
+	shape uint64 // shape is the number by which names refer to the quota, or 0 if it has no period.
+}
+
+// Has reports whether a name belongs to the quota.
+func (q *DormantQuota) Has(n names.Name) bool { return n.Bucket() == q.shape }
+
+func (p *Policy) dormantQuota(c counter, mayReport bool) DormantQuota {
+	q := DormantQuota{Name: c.Name, ID: c.id()}
+	if c.Period != "" {
+		q.Period = p.calendars[calendar.Key{Bucket: c.Name, Length: c.length()}].Own
+		q.Report = mayReport && !q.Period.IsZero()
+		q.shape = shapeOf(c.Name, c.Key, c.length())
+	}
+	return q
+}
+
+// DormantQuotas returns the quotas of the unavailable namespaces, as far as a snapshot has described them. The caller must
+// not change them.
+func (p *Policy) DormantQuotas() []DormantQuota { return p.dormant.quotas }

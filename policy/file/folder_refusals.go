@@ -1,0 +1,43 @@
+package file
+
+import (
+	"fmt"
+	"strings"
+)
+
+// Refusal says why a file of a folder is not in force.
+type Refusal struct {
+	Namespace string  // Namespace is empty if the name of the file is invalid.
+	Err       error   // Err names the file and its problem.
+	outcome   outcome // outcome is empty for a misnamed file, and for a default.yaml that would break a namespace whose file is gone.
+}
+
+// outcome says what a node does without a refused file.
+type outcome string
+
+const (
+	unavailable      outcome = "its namespace answers 503 and keeps its counts"
+	kept             outcome = "its last version stays in force, but after a restart a namespace would answer 503"
+	keptUntilRestart outcome = "its last version stays in force; to remove the namespace, restart the node"
+	defaultsKept     outcome = "its last version stays in force, but the node will not start again until this is fixed"
+)
+
+// Refusals are the files of a folder that are not in force. The other files are.
+type Refusals []Refusal
+
+// Error returns one line for each of the first files, with its first error and what follows from it.
+func (all Refusals) Error() string {
+	const mostFiles = 5
+	var lines []string
+	for _, r := range all[:min(len(all), mostFiles)] {
+		line, _, _ := strings.Cut(r.Err.Error(), "\n")
+		if r.outcome != "" {
+			line += " (" + string(r.outcome) + ")"
+		}
+		lines = append(lines, line)
+	}
+	if more := len(all) - mostFiles; more > 0 {
+		lines = append(lines, fmt.Sprintf("and %d more, which weir policy check lists", more))
+	}
+	return strings.Join(lines, "\n")
+}

@@ -1,0 +1,21 @@
+package file
+
+import (
+	"weir/leaky"
+	"weir/policy"
+)
+
+// queue reads how requests wait for the slots of a bucket with hold. It removes that wait from the fields, because in any
+// other bucket, wait is about a turn.
+func (r *reader) queue(b *policy.Bucket, f fields) {
+	if f["hold"] == nil || f["wait"] == nil {
+		r.forbid(f, "buckets with hold and wait", "queue")
+		return
+	}
+	b.SlotWait = r.window(f["wait"])
+	b.Queue = max(r.integer(f["queue"], 1, leaky.MaxQueue), 0)
+	if v := f["block_for"]; v != nil {
+		r.add(v.line, "%s would punish a request for waiting; remove wait, or move block_for to a bucket with a window", v.name)
+	}
+	delete(f, "wait")
+}

@@ -1,0 +1,154 @@
+package file
+
+// This file reads the fields that tie a namespace's file to default.yaml.
+
+import (
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"weir/policy"
+)
+
+// ParseAlone is [Parse] for tools that examine one file of a folder. The buckets that it shares come from the default.yaml
+// beside it, and become its own.
+//
+// A file that shares a bucket must also be valid as a namespace. Any other one may be meant as a policy by itself, so it only
+// gets a warning if it is not.
+func ParseAlone(path string, source []byte) (*policy.Policy, []Problem, error) {
+	if filepath.Base(path) == DefaultFile {
+		return Parse(path, source)
+	}
+	shares := false
+	defaults := func() (map[string]*policy.Bucket, error) {
+		shares = true
+		return bucketsIn(filepath.Join(filepath.Dir(path), DefaultFile))
+	}
+	p, warnings, err := parseSingle(origin{file: path, defaults: defaults}, source)
+	if err != nil {
+		return nil, nil, err
+	}
+	refusal, isRefused := refusalBesideDefaults(path, source)
+	switch {
+	case !isRefused:
+		return p, warnings, nil
+	case shares && refusal.Namespace != "":
+		return nil, nil, refusal.Err
+	}
+	first, _, _ := strings.Cut(refusal.Err.Error(), "\n")
+	return p, slices.Insert(warnings, 0, Problem{path, 1, "a node that loads this folder would refuse the file: " + first}), nil
+}
+
+// refusalBesideDefaults says why a folder would refuse a file. It refuses none unless it has a valid default.yaml.
+func refusalBesideDefaults(path string, source []byte) (_ Refusal, isRefused bool) {
+	f := Folder{dir: filepath.Dir(path), files: make(map[string]entry)}
+	defaults := entry{path: f.pathOf(policy.DefaultNamespace)}
+	defaults.source, defaults.err = Read(defaults.path)
+	f.files[policy.DefaultNamespace] = defaults
+	if name, ok := namespaceOf(filepath.Base(path)); ok {
+		f.files[name] = entry{path: path, source: source}
+	} else if looksLikePolicy(filepath.Base(path)) {
+		f.misnamed = []string{path}
+	}
+	loaded, err := f.Parse(nil, nil)
+	if err != nil || loaded.Refused == nil {
+		return Refusal{}, false
+	}
+	return loaded.Refused[0], true
+}
+
+func bucketsIn(path string) (map[string]*policy.Bucket, error) {
+	source, err := Read(path)
+	if err != nil {
+		return nil, err
+	}
+	r, err := readValid(origin{file: path}, source)
+	if err != nil {
+		return nil, err
+	}
+	return r.buckets, nil
+}
+
+// sharedBuckets reads the list of the buckets of default.yaml in which the file counts. Call it after reading the file's own.
+func (r *reader) sharedBuckets(v *value) {
+	items := r.oneOrMore(v, "bucket", "[monthly]")
+	if len(items) == 0 {
+		return
+	}
+	defaults := r.bucketsOfDefaults(v)
+	for i, item := range items {
+		name := item.text
+		switch {
+		case !item.isScalar():
+			r.wrong(item, "the name of a bucket in "+DefaultFile)
+		case slices.ContainsFunc(items[:i], func(earlier *value) bool { return earlier.text == name }):
+			r.add(item.line, "%s has %q twice; keep one", v.name, name)
+		case name == policy.GlobalBucket:
+			r.add(item.line, "each file has a global bucket of its own; to limit a caller in several, share an ordinary bucket")
+		case r.isDeclared(name):
+			r.add(item.line, "the bucket %q is both shared and declared in this file; keep one", name)
+		default:
+			r.buckets[name] = r.sharedBucket(item, defaults)
+		}
+		if r.hasEnough() {
+			return
+		}
+	}
+}
+
+// bucketsOfDefaults returns the buckets that the file may share, or nil after an error.
+func (r *reader) bucketsOfDefaults(v *value) map[string]*policy.Bucket {
+	if r.defaults == nil {
+		r.add(v.line, "%s is only for the files beside %s, and needs --policy to name their folder; otherwise declare these buckets here",
+			v.name, DefaultFile)
+		return nil
+	}
+	buckets, err := r.defaults()
+	if err != nil {
+		r.add(v.line, "%s needs a valid %s beside this file: %v", v.name, DefaultFile, err)
+	}
+	return buckets
+}
+
+// sharedBucket adds a bucket of default.yaml to the policy. It returns nil after an error.
+func (r *reader) sharedBucket(item *value, defaults map[string]*policy.Bucket) *policy.Bucket {
+	b := defaults[item.text]
+	switch {
+	case defaults == nil: // that error is reported already
+		return nil
+	case b == nil:
+		remedy := "declare it there"
+		if r.searches++; r.searches <= maxShown {
+			remedy = suggest(item.text, slices.Sorted(maps.Keys(defaults)), remedy)
+		}
+		r.add(item.line, "%s has no bucket %q; %s", DefaultFile, item.text, remedy)
+		return nil
+	case slices.Contains(b.Key, policy.KeyRoute):
+		r.add(item.line, "the bucket %q counts by route, so it would mix the routes of several files; declare it in each of them", b.Name)
+		return nil
+	case r.namespace == "":
+		r.policy.Buckets = append(r.policy.Buckets, b)
+	default:
+		r.policy.Shared = append(r.policy.Shared, b)
+	}
+	return b
+}
+
+// canShare reports whether the file is a namespace's, and default.yaml has a bucket with that name.
+func (r *reader) canShare(name string) bool {
+	if r.namespace == "" {
+		return false
+	}
+	defaults, _ := r.defaults() // in a folder, default.yaml is valid before the other files are read
+	return defaults[name] != nil
+}
+
+// ofCluster returns a setting that applies to the whole cluster. In a namespace's file it adds an error, and returns nil.
+func (r *reader) ofCluster(v *value) *value {
+	if v != nil && r.namespace != "" {
+		r.add(v.line, "%s applies to the whole cluster; move it to %s", v.name, DefaultFile)
+		return nil
+	}
+	return v
+}

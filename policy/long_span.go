@@ -1,0 +1,58 @@
+package policy
+
+import (
+	"slices"
+	"time"
+)
+
+func isLong(span time.Duration) bool { return span >= 24*time.Hour }
+
+// LongLimit returns the name of a bucket or rule that remembers a request for a day or more, so that a stop without a snapshot
+// would lift it. The name is empty if there is none. The buckets and rules of the built-in policy are left out, so that a node
+// starts without flags.
+func (p *Policy) LongLimit() string {
+	if name := p.longLimitOfFiles(); name != "" && !p.BuiltIn {
+		return name
+	}
+	var names []string
+	for _, r := range p.DescriptorRules() {
+		if isLong(r.Limit.Rule.Window()) {
+			names = append(names, r.Bucket)
+		}
+	}
+	if names == nil {
+		return ""
+	}
+	return slices.Min(names)
+}
+
+func (p *Policy) longLimitOfFiles() string {
+	for _, b := range slices.Concat(p.Buckets, p.Globals(), []*Bucket{p.Global}) { // before [New], only the last has the global bucket
+		if b != nil && b.hasLongSpan() {
+			return b.Name
+		}
+	}
+	rules := slices.Clone(p.OperationRules)
+	for _, o := range p.Operations { // before [New], only these have the rules
+		rules = append(rules, o.Rules...)
+	}
+	for _, r := range rules {
+		if isLong(r.Window()) {
+			return r.Label
+		}
+	}
+	return ""
+}
+
+// hasLongSpan reports whether the bucket's window, that of a plan, or a penalty lasts a day or more. The hold of slots does
+// not count, because it only bounds a request.
+func (b *Bucket) hasLongSpan() bool {
+	if slices.ContainsFunc(b.BlockFor, isLong) {
+		return true
+	}
+	if b.kind().Tickets {
+		return false
+	}
+	hasLongWindow := func(f FlagLimit) bool { return isLong(max(f.Rule.Window(), f.Pace.Window)) }
+	return isLong(max(b.Window(), b.Pace.Window)) || slices.ContainsFunc(b.Flags, hasLongWindow)
+}

@@ -1,0 +1,73 @@
+package policy
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"weir/internal/calendar"
+)
+
+// Replacement says that an edit has given a quota another name, key, kind or length. All its customers
+// then begin anew, while their old counts live on where the new bucket does not find them.
+type Replacement struct {
+	Old, New BucketID
+	// Bucket is the name of the new bucket.
+	Bucket string
+	// OldText describes the old quota in the words of the policy file, so that an operator can change back.
+	OldText string
+
+	// period is the old quota's calendar. It is zero for fixed and rolling, and if the node does not know the calendar.
+	period calendar.Period
+	// length is the length of the old quota's period or span.
+	length time.Duration
+}
+
+// BucketID stands for all that the fingerprints of a bucket depend on. Records hold it, so its computation must not change.
+type BucketID uint64
+
+func (c counter) id() BucketID {
+	return BucketID(ruleID("counter", fmt.Sprintf("%q %q %q %d", c.Name, c.Kind, c.Key, c.Length)))
+}
+
+// Replacements returns the periods and long quotas that do not keep the counts of the policy before, see [Policy.After] and
+// [Policy.AfterWindows]. They are a part of [Policy.Refills].
+func (p *Policy) Replacements() []Replacement { return p.replacements }
+
+// BucketsByID returns the buckets of the policy.
+func (p *Policy) BucketsByID() map[BucketID]*Bucket {
+	buckets := make(map[BucketID]*Bucket, len(p.Buckets))
+	for i, c := range p.bucketCounters() {
+		buckets[c.id()] = p.Buckets[i]
+	}
+	return buckets
+}
+
+// IsLong reports whether the old quota has counted a day or more.
+func (r *Replacement) IsLong() bool { return r.length >= time.Duration(Day) }
+
+// CountsEnd returns when the old counts of an edit at that instant end, unless a customer has a billing day or zone of its own.
+func (r *Replacement) CountsEnd(editedAt time.Time) time.Time {
+	if r.period.IsZero() {
+		return editedAt.Add(r.length)
+	}
+	return r.period.End(editedAt)
+}
+
+// replacementsAmong returns the changes that concern periods and long quotas. calendars are those of the policy before.
+func replacementsAmong(changes []counterChange, calendars calendar.Book) (replacements []Replacement) {
+	for _, change := range changes {
+		old, next := change.before, change.after
+		isUnrelated := old.Name != next.Name && old.Key != next.Key && old.length() != next.length()
+		if !old.isSaved() || isUnrelated {
+			continue
+		}
+		record := calendars[calendar.Key{Bucket: old.Name, Length: old.length()}]
+		r := Replacement{Old: old.id(), New: next.id(), Bucket: next.Name, OldText: old.describe(), length: old.length()}
+		if old.Period != "" {
+			r.period = cmp.Or(record.History.Last().Period, record.Own)
+		}
+		replacements = append(replacements, r)
+	}
+	return replacements
+}

@@ -1,0 +1,23 @@
+package policy
+
+import "slices"
+
+// anySegment stands in a prefix for any one segment. No policy file can contain it.
+const anySegment = "<any>"
+
+// A RouteSet recognizes the requests for some routes of a policy without knowing the rest of it, such as its strip_prefixes.
+// So it errs on the side of a match.
+type RouteSet struct{ routes Namespace }
+
+// NewRouteSet returns the set of these routes.
+func NewRouteSet(routes []*Route) *RouteSet {
+	prefixes := slices.Repeat([]string{"/" + anySegment}, MaxSegments)
+	return &RouteSet{Namespace{matcher: newMatcher(prefixes, routes)}}
+}
+
+// MayMatch reports whether some server could find one of the routes for a raw path, below any prefix. A path that the policy
+// would reject matches, too.
+func (s *RouteSet) MayMatch(method, target string) bool {
+	matches, err := s.routes.appendMatches(nil, method, target)
+	return err != nil || slices.ContainsFunc(matches, func(m match) bool { return m.route != nil })
+}

@@ -1,0 +1,91 @@
+package proxy
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	weir "weir/clients/go"
+)
+
+const byAddressAndOrg = `{version: 1, routes: {"*": [pages, org]},
+  buckets: {pages: {limit: 2, window: 1h, key: [ip]}, org: {limit: 1, window: 1h, key: [params.org]}}}`
+
+func (s *site) preflights(n int, headers ...string) string {
+	var statuses []int
+	for range n {
+		statuses = append(statuses, s.status("OPTIONS /", slices.Concat(preflight, headers)...))
+	}
+	return fmt.Sprint(statuses)
+}
+
+func TestPreflightSkipsOnlyTheBucketsWhoseValueItLacks(t *testing.T) {
+	t.Parallel()
+	for field, key := range map[string]string{"params.org": "params.org", "account": "account"} {
+		policy := strings.Replace(byAddressAndOrg, "params.org", key, 1)
+		s := startSite(t, policy, serve(t, ok), behindProxy, withHeaders(t, field+"=X-Org"))
+		same(t, "without "+field, s.preflights(3, "X-Forwarded-For: 192.0.2.1"), "[200 200 429]")
+		same(t, "with "+field, s.preflights(2, "X-Forwarded-For: 192.0.2.2", "X-Org: acme"), "[200 429]")
+		same(t, "log", s.logged.String(), "")
+	}
+}
+
+func TestOtherRequestsWithOPTIONSNeedTheirParams(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, byAddressAndOrg, serve(t, ok), behindProxy, withHeaders(t, "params.org=X-Org", "account=X-User", "key=X-Key"))
+	same(t, "without Origin", s.status("OPTIONS /", preflight[1]), 400)
+	same(t, "without a method to ask for", s.status("OPTIONS /", preflight[0]), 400)
+	same(t, "another method", s.status("POST /", preflight...), 400)
+	for _, header := range []string{"Content-Length: 4", "Transfer-Encoding: chunked", "X-User: ann", "X-Key: KEY"} {
+		same(t, header, s.preflights(1, header), "[400]")
+	}
+}
+
+func TestPreflightReleasesItsSlotAndGetsItsRefund(t *testing.T) {
+	t.Parallel()
+	const policy = `{version: 1, routes: {"*": [org, slots, pages]}, buckets: {org: {limit: 1, hold: 1h, key: [params.org]},
+  slots: {limit: 1, hold: 1h}, pages: {limit: 1, window: 1h, refund_on: [2xx]}}}`
+	s := startSite(t, policy, serve(t, ok), withHeaders(t, "params.org=X-Org"))
+	for i := range 3 {
+		same(t, fmt.Sprint("preflight ", i), s.preflights(1), "[200]")
+		s.awaitRequests(0)
+	}
+}
+
+// misspelling makes a node meet an unknown member in place of preflight, as one of release 0.22 does.
+type misspelling struct{}
+
+func (misspelling) RoundTrip(r *http.Request) (*http.Response, error) {
+	body, _ := io.ReadAll(r.Body)
+	r.Body.Close()
+	r = r.Clone(r.Context())
+	r.Body = io.NopCloser(bytes.NewReader(bytes.ReplaceAll(body, []byte(`"preflight"`), []byte(`"preflighT"`))))
+	r.Close = true
+	resp, err := http.DefaultTransport.RoundTrip(r)
+	if err != nil {
+		return nil, err
+	}
+	body, _ = io.ReadAll(resp.Body)
+	resp.Body.Close()
+	resp.Body = io.NopCloser(bytes.NewReader(bytes.ReplaceAll(body, []byte("preflighT"), []byte("preflight"))))
+	return resp, nil
+}
+
+func TestPreflightCountsAtANodeThatDoesNotKnowPreflights(t *testing.T) {
+	t.Parallel()
+	node := startSite(t, byAddressAndOrg, serve(t, ok)).node
+	s := startSite(t, generous, serve(t, ok), withHeaders(t, "params.org=X-Org"), func(c *Config) {
+		client := &http.Client{Transport: misspelling{}}
+		limits, err := weir.New(weir.Config{Nodes: []string{node.URL}, HTTPClient: client, WhenAway: weir.Failing, Timeout: time.Minute})
+		must(t, err)
+		t.Cleanup(func() { limits.Close() })
+		c.Limits = limits
+	})
+	same(t, "without the param", s.preflights(1), "[400]")
+	same(t, "with it", s.preflights(2, "X-Org: acme"), "[200 429]")
+}

@@ -1,0 +1,46 @@
+package sketch
+
+// Errors says where the sketch counts far too much. Each share is that of the class where it is highest.
+type Errors struct {
+	// Inflated is the share of unused keys that seem to have spent at least a third of their limit. It rises well before Exhausted.
+	Inflated float64
+	// Exhausted is the share of unused keys that seem to have spent their whole limit.
+	Exhausted float64
+	// ForgottenRefunds is the number of displaced credits whose units still count.
+	ForgottenRefunds int64
+}
+
+// Errors measures how far the sketch counts too much, by reading the counts of a sample of unused keys.
+func (s *Sketch) Errors(now int64) (worst Errors) {
+	tried := make(map[Class]bool)
+	for _, h := range s.all() {
+		if h.needed.Load() > now {
+			worst.ForgottenRefunds += int64(h.displacedCredits.Load())
+		}
+		class := Class{Group: h.group, bits: h.bits, limit: h.limit.Load()}
+		if tried[class] {
+			continue
+		}
+		tried[class] = true
+		e := s.errorsOf(class, now)
+		worst.Inflated = max(worst.Inflated, e.Inflated)
+		worst.Exhausted = max(worst.Exhausted, e.Exhausted)
+	}
+	return worst
+}
+
+// errorsOf tries the lowest keys. Real keys are hashes, so none of these is in use.
+func (s *Sketch) errorsOf(class Class, now int64) Errors {
+	const sample = 2000
+	var inflated, exhausted float64
+	for key := range uint64(sample) {
+		units, _ := s.Count(class, key, now, 0)
+		if 3*units >= int64(class.limit) {
+			inflated++
+		}
+		if units >= int64(class.limit) {
+			exhausted++
+		}
+	}
+	return Errors{Inflated: inflated / sample, Exhausted: exhausted / sample}
+}

@@ -1,0 +1,60 @@
+package shard
+
+import (
+	"slices"
+	"time"
+)
+
+// The holder tells each waiter how long to pause before it asks again. Short pauses keep the slots busy, and long ones
+// spare the nodes. So a waiter asks the more often, the nearer its turn is.
+//
+// If a waiter dies, a slot can be idle for longestPause + grace + watchfulPause, which is less than a second.
+const (
+	shortestPause = 10 * time.Millisecond
+	longestPause  = 700 * time.Millisecond
+
+	// grace is how late a waiter may ask without losing its place.
+	grace = 250 * time.Millisecond
+	// watchfulPause is the longest pause of a waiter that gets a free slot if the places ahead of it lapse.
+	watchfulPause = 40 * time.Millisecond
+	// shortestJob is the least time for which the holder expects a request to keep its slot.
+	shortestJob = 30 * time.Millisecond
+)
+
+// pause returns how long a waiter should pause before it asks again. unserved is the number of waiters ahead of it for which
+// no slot is free.
+func (r *row) pause(o occupancy, ahead []waiter, unserved int64) time.Duration {
+	limit := r.check.Rule.Limit()
+	// The pause is an eighth of the estimated wait. The next in turn asks more often, because its slot is idle until it does.
+	estimated := r.timePerTurn(o) / 32 * time.Duration(4*unserved+1)
+	least := shortestPause + shortestJob*time.Duration(unserved)/time.Duration(limit)
+	pause := min(max(estimated, least), longestPause)
+	if free := limit - o.used; pause > watchfulPause && !outlast(ahead, free, r.now+int64(pause)) {
+		return watchfulPause
+	}
+	return pause
+}
+
+// timePerTurn guesses from the ages of the occupants how much time passes between two releases.
+func (r *row) timePerTurn(o occupancy) time.Duration {
+	if o.used == 0 {
+		return 0
+	}
+	youngest := r.expiry() - o.last
+	oldest := r.expiry() - o.first
+	guess := time.Duration(min(youngest, oldest/r.check.Rule.Limit()))
+	return min(max(guess, 0), 32*longestPause) // an edit of hold can make an age negative
+}
+
+// outlast reports whether at least n of the places last beyond an instant.
+func outlast(places []waiter, n, instant int64) bool {
+	for _, w := range slices.Backward(places) { // the last ones have the longest pauses
+		if n <= 0 {
+			break
+		}
+		if w.lapses > instant {
+			n--
+		}
+	}
+	return n <= 0
+}

@@ -1,0 +1,12 @@
+package shard
+
+import (
+	"testing"
+
+	"weir/tests/kit/pin"
+)
+
+// The transcript in rpc/testdata pins the words of every kind, but its counts are too low to reach this modulus.
+func TestDigitsOfMarksNeverChange(t *testing.T) {
+	pin.Equal(t, "the modulus by which a mark checks its cell", markDigits, 999)
+}
