@@ -114,7 +114,7 @@ func (f *fleet) orgs(kind leaky.Kind, limit int64) (checks []leaky.Check) {
 	for org := range uint64(300) {
 		checks = append(checks, leaky.Check{
 			Partition: uint32(org * 3 % ring.Partitions), Fingerprint: leaky.Derive(org<<8|1, uint64(kind)),
-			Rule: ruleOf(f.t, kind, limit, leaky.MaxWindow).EndingIn(time.Until(f.end)), Bill: kind.Traits().Counts,
+			Rule: ruleOf(f.t, kind, limit, leaky.MaxWindow).EndingIn(time.Until(f.end)), Billed: kind.Traits().Counts,
 		})
 	}
 	return checks

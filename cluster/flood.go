@@ -228,7 +228,7 @@ func (c *Cluster) answerDrop(_ context.Context, d drop) (int, error) {
 	switch {
 	case d.DryRun:
 	case d.Purge:
-		c.config.Room.Estimates().Purge()
+		c.config.Room.Sketch().Purge()
 		c.stats.Purged.Add(int64(total))
 		c.flooded.Store(false)
 	default:
@@ -239,6 +239,6 @@ func (c *Cluster) answerDrop(_ context.Context, d drop) (int, error) {
 }
 
 // EstimateErrors returns for about what share of new keys this node's estimates are far too high.
-func (c *Cluster) EstimateErrors() shard.EstimateErrors {
-	return c.config.Room.EstimateErrors(c.clock())
+func (c *Cluster) EstimateErrors() shard.SketchErrors {
+	return c.config.Room.SketchErrors(c.clock())
 }

@@ -47,7 +47,7 @@ func TestJunkFromBeforeARestartMakesRoom(t *testing.T) {
 // unbilled returns the checks as those of a limit that a full node estimates.
 func unbilled(checks []leaky.Check) []leaky.Check {
 	for i := range checks {
-		checks[i].Bill = false
+		checks[i].Billed = false
 	}
 	return checks
 }

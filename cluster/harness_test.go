@@ -314,7 +314,7 @@ func rule(t *testing.T, limit int64, window time.Duration) leaky.Rule {
 
 // check returns a check for one unit. A kind that counts is a bill, so that no false estimate enters its count.
 func check(partition uint32, fingerprint uint64, r leaky.Rule) leaky.Check {
-	return leaky.Check{Partition: partition, Fingerprint: fingerprint, Rule: r, Cost: 1, Bill: r.Traits().Counts}
+	return leaky.Check{Partition: partition, Fingerprint: fingerprint, Rule: r, Cost: 1, Billed: r.Traits().Counts}
 }
 
 // one returns a single group.

@@ -72,7 +72,7 @@ func (r *refusals) find(check *leaky.Check, now int64) (leaky.Result, bool) {
 func (r *refusals) note(check *leaky.Check, res leaky.Result, version uint64, sent, answered int64) {
 	// Four refusals are not cached. A lockout must count every failure. A full node may have room again
 	// at any time. Meters, periods and slots often get units back. A ban always reports the same wait.
-	if res.Allowed || res.NoRoom || !check.Rule.Traits().CachesRefusals || check.Rule.Bans() {
+	if res.Allowed || res.NoCapacity || !check.Rule.Traits().CachesRefusals || check.Rule.Bans() {
 		return
 	}
 	slot := r.slot(check.Fingerprint)

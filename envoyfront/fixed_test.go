@@ -140,7 +140,7 @@ func TestReloadsOfFixedWindowsKeepTheCountUnlessTheySaySo(t *testing.T) {
 			{"day", 12, false, first + " in fixed windows of 1h0m0s to descriptor}]", "OK | OK 6/12 12h0m0s", "0"},
 		} {
 			next := w.parse(policy.Policy{}, fmt.Sprintf(rule, c.unit, c.limit, c.fixed))
-			w.same("preview", w.limiter.CustomerService().Previewer.OfPolicy(w.t.Context(), next).Anew, c.anew)
+			w.same("preview", w.limiter.CustomerService().Previewer.OfPolicy(w.t.Context(), next).Refills, c.anew)
 			w.limiter.SetPolicy(next)
 			w.same("refills", w.limiter.Policy().Refills(), c.anew)
 			var longest float64

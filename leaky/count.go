@@ -95,8 +95,8 @@ func (r Rule) refundCount(w Word, now, units int64) Word {
 	return Word(instant(w) + spent - units)
 }
 
-// BriefWindow is the longest window of a brief quota, that is, of a [Quota] that forgets its units within seconds.
-const BriefWindow = 10 * time.Second
+// ShortQuotaWindow is the longest window of a brief quota, that is, of a [Quota] that forgets its units within seconds.
+const ShortQuotaWindow = 10 * time.Second
 
-// IsBriefQuota reports whether the rule is a [Quota] that forgets all its units within [BriefWindow].
-func (r Rule) IsBriefQuota() bool { return r.kind == Quota && r.Window() <= BriefWindow }
+// IsShortQuota reports whether the rule is a [Quota] that forgets all its units within [ShortQuotaWindow].
+func (r Rule) IsShortQuota() bool { return r.kind == Quota && r.Window() <= ShortQuotaWindow }

@@ -109,8 +109,8 @@ type Traits struct {
 	Carries bool
 	// RunsOn says that the units stay where they are, because the window is no part of the key.
 	RunsOn bool
-	// KeyMark stands in the key in place of the window. It keeps the keys of the kinds with RunsOn apart.
-	KeyMark time.Duration
+	// WindowInKey stands in the key in place of the window. It keeps the keys of the kinds with RunsOn apart.
+	WindowInKey time.Duration
 }
 
 const (
@@ -146,7 +146,7 @@ var kinds = [...]Traits{
 	},
 	{
 		Kind: Fixed, Name: "fixed", Field: FieldFixed, Options: FieldCounts | FieldEndsIn, MaxLimit: MaxPeriodLimit,
-		Counts: true, Cells: 1, RunsOn: true, KeyMark: 1,
+		Counts: true, Cells: 1, RunsOn: true, WindowInKey: 1,
 	},
 	{
 		Kind: Rolling, Name: "rolling", Field: FieldRolling, Options: FieldCounts, MaxLimit: MaxPeriodLimit,
@@ -198,7 +198,7 @@ func (t *Traits) OneTally() bool { return t.Counts && t.Cells <= 1 }
 // KeyWindow returns what a bucket's key has for its window.
 func (t *Traits) KeyWindow(window time.Duration) time.Duration {
 	if t.RunsOn {
-		return t.KeyMark
+		return t.WindowInKey
 	}
 	return window
 }

@@ -16,10 +16,10 @@ func (c *Check) InPeriod(end, now time.Time) {
 	c.Rule = c.Rule.EndingIn(end.Sub(now))
 }
 
-// InRenamedPeriod is [Check.InPeriod] for a period whose counter is named after another instant than
+// InLabelledPeriod is [Check.InPeriod] for a period whose counter is named after another instant than
 // its end, because its calendar was edited.
-func (c *Check) InRenamedPeriod(name, end, now time.Time) {
-	c.Fingerprint = PeriodOf(c.Fingerprint, name)
+func (c *Check) InLabelledPeriod(label, end, now time.Time) {
+	c.Fingerprint = PeriodOf(c.Fingerprint, label)
 	c.Rule = c.Rule.EndingIn(end.Sub(now))
 }
 

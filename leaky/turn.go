@@ -2,9 +2,9 @@ package leaky
 
 import "time"
 
-// Queues reports whether the check waits for a turn in a bucket that drains, or pauses one. Such a word can lie
+// UsesTurns reports whether the check waits for a turn in a bucket that drains, or pauses one. Such a word can lie
 // further ahead than its rule allows, so only [Check.Turn] may change it.
-func (c *Check) Queues() bool { return c.Wait|c.Until != 0 && !c.Rule.Traits().Absolute() }
+func (c *Check) UsesTurns() bool { return c.Wait|c.Until != 0 && !c.Rule.Traits().Absolute() }
 
 // Turn applies an action to the word of a check that [Check.Queues], and returns the word to store. In an allowed take
 // or peek, RetryAfter is the delay until the request's turn.

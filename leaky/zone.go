@@ -14,7 +14,7 @@ type Zoned struct {
 	// keep the counter, and find no other.
 	Fingerprint uint64
 	// End is the instant after which the asking node names the counter, in Unix seconds. That is usually the period's end by that
-	// node's zone database, but see [Check.InRenamedPeriod].
+	// node's zone database, but see [Check.InLabelledPeriod].
 	End int64
 }
 
@@ -22,10 +22,10 @@ type Zoned struct {
 // [Check.InPeriod], with the same end.
 func (c *Check) InZone(end time.Time) { c.Zoned = Zoned{c.Fingerprint, end.Unix()} }
 
-// Brief reports whether the rule is that of a brief [Period], which is one shorter than a minute. A counter outlives its
+// IsSubMinutePeriod reports whether the rule is that of a brief [Period], which is one shorter than a minute. A counter outlives its
 // period by a minute or more, so those of brief periods pile up. Call [Check.InZone] for such a rule, so that the holder can
 // drop them.
-func (r Rule) Brief() bool { return r.kind == Period && r.window < periodGrace }
+func (r Rule) IsSubMinutePeriod() bool { return r.kind == Period && r.window < periodGrace }
 
 // Earlier returns the fingerprint of the counter of a brief period that has ended so many periods earlier.
 func (c *Check) Earlier(periods int64) uint64 {

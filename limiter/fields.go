@@ -20,8 +20,8 @@ func (d *Decision) appendFields(form policy.RateLimitFields, plan *policy.Plan, 
 		return
 	}
 	if form == policy.Fields06 { // this form describes a single bucket
-		roomOf := func(i int) room { return room{&plan.Checks[i].Rule, &results[i].Result} }
-		i := slices.MinFunc(shown, func(a, b int) int { return compareRoom(roomOf(a), roomOf(b), true) })
+		headroomOf := func(i int) headroom { return headroom{&plan.Checks[i].Rule, &results[i].Result} }
+		i := slices.MinFunc(shown, func(a, b int) int { return compareHeadroom(headroomOf(a), headroomOf(b), true) })
 		d.Headers = append(d.Headers,
 			Header{"RateLimit-Limit", strconv.FormatInt(plan.Checks[i].Rule.Limit(), 10)},
 			Header{"RateLimit-Remaining", strconv.FormatInt(results[i].Remaining, 10)},

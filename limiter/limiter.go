@@ -52,10 +52,10 @@ type Limiter struct {
 	notified  func(Event)              // notified is Config.Notify. It may be nil.
 	observer  atomic.Pointer[Observer] // observer is nil until [Limiter.Observe] is called.
 
-	checks      engine.Outcomes // checks counts the results of takes from the limits that callers bring along.
-	blocked     atomic.Uint64   // blocked counts the takes that an operator's block has refused.
-	rejections  rejections
-	longPeriods atomic.Bool // longPeriods becomes true for good when a caller brings along a period of a day or more.
+	checkOutcomes engine.Outcomes // checkOutcomes counts the results of takes from the limits that callers bring along.
+	blocked       atomic.Uint64   // blocked counts the takes that an operator's block has refused.
+	rejections    rejections
+	longPeriods   atomic.Bool // longPeriods becomes true for good when a caller brings along a period of a day or more.
 }
 
 // New returns a limiter that decides by the policy. Call it before the cluster opens.
@@ -91,7 +91,7 @@ func (l *Limiter) Policy() *policy.Policy { return l.engine.Policy() }
 func (l *Limiter) SetPolicy(p *policy.Policy) { l.engine.SetPolicy(p) }
 
 // CheckOutcomes returns the counters of limits that callers bring along.
-func (l *Limiter) CheckOutcomes() *engine.Outcomes { return &l.checks }
+func (l *Limiter) CheckOutcomes() *engine.Outcomes { return &l.checkOutcomes }
 
 // ChecksLongPeriods reports whether a caller has brought along a period of a day or more.
 func (l *Limiter) ChecksLongPeriods() bool { return l.longPeriods.Load() }

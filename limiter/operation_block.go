@@ -31,7 +31,7 @@ func (c *operationCall) refuseBlocked() (d Decision) {
 		from := &policy.Caller{IP: c.request.Subject.IP}
 		caller, _ := c.policy.Caller(c.engine.Keys, from) // a blocked subject has an address
 		refused := &customers.Refused{Reason: ReasonBlocked, From: from, Namespace: c.plan.Namespace.Name}
-		c.record(&take{caller: caller, refused: refused}, nil)
+		c.observeTake(&take{caller: caller, refused: refused}, nil)
 	}
 	return d
 }

@@ -12,10 +12,10 @@ func (l *Limiter) FirstOwner(i *Item) string { return l.ownerAt(i, 0) }
 // SharedOwner returns the name of the node that owns the first bucket of a decided request that is counted by
 // params alone, such as an organisation's quota. It returns "" if there is none.
 func (l *Limiter) SharedOwner(i *Item) string {
-	return l.ownerAt(i, slices.IndexFunc(i.plan.Buckets, isShared))
+	return l.ownerAt(i, slices.IndexFunc(i.plan.Buckets, isKeyedByParams))
 }
 
-func isShared(b *policy.Bucket) bool {
+func isKeyedByParams(b *policy.Bucket) bool {
 	return len(b.Key) > 0 && len(b.Key) == len(b.KeyParams)
 }
 

@@ -51,7 +51,7 @@ func (l *Limiter) resolvePeriods(ctx context.Context, p *engine.InForce, items [
 	for i, item := range items {
 		fair.Yield(i)
 		// A customer without a name is in its fullest period, which may be another one after a refund.
-		if item.plan.Action.GivesBack() && slices.ContainsFunc(undecided, item.sharesCount) {
+		if item.plan.Action.GivesBack() && slices.ContainsFunc(undecided, item.hasCountOf) {
 			items = items[:i]
 			break
 		}
@@ -72,7 +72,7 @@ type periodOf struct {
 	step *policy.PeriodStep
 }
 
-func (i *Item) sharesCount(other periodOf) bool {
+func (i *Item) hasCountOf(other periodOf) bool {
 	for n := range i.plan.Periods {
 		if i.plan.Periods[n].Key == other.step.Key {
 			return true

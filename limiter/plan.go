@@ -31,7 +31,7 @@ func (l *Limiter) plan(p *engine.InForce, planned []*Item, items []Item) []*Item
 func (l *Limiter) planItem(p *engine.InForce, item *Item) error {
 	plan := &item.plan
 	if l.engine.HashesKeys() { // a reported bucket would store the secret that an operator has typed
-		if err := l.customers.CheckAPIKey(item.Request.Params[apikey.Param]); err != nil {
+		if err := l.customers.ValidateAPIKey(item.Request.Params[apikey.Param]); err != nil {
 			return err
 		}
 	}
@@ -75,15 +75,15 @@ func (l *Limiter) blockedFor(plan *policy.Plan, from *policy.Caller) time.Durati
 // go to the holders are edited to do that work, too. But the verdict, the answer and the statistics expect one check and one outcome
 // for each bucket of the plan, at the bucket's index and under its true rule. So each edit is undone afterwards:
 //
-//   - addMarks inserts checks that read whether a threshold's notice has been sent. removeMarks takes them out, and keeps their values
+//   - addNoticeChecks inserts checks that read whether a threshold's notice has been sent. removeNoticeChecks takes them out, and keeps their values
 //     for [Limiter.notify].
 //   - liftLimits gives the highest limit to a period in shadow mode that has report or notify, because a holder counts no take beyond
 //     the limit. settleOverage restores the limit, and works out what it would have answered.
 //   - [Limiter.resolvePeriods] has already given the rule of a reported period a later end, so that the holder keeps the count for the
 //     usage list. endPeriods restores the true end.
 //
-// The order matters. watchThresholds needs the true limits, so it precedes liftLimits. addMarks copies the checks, so it follows
-// liftLimits. settleOverage uses the indexes of the plan, so it follows removeMarks.
+// The order matters. watchThresholds needs the true limits, so it precedes liftLimits. addNoticeChecks copies the checks, so it follows
+// liftLimits. settleOverage uses the indexes of the plan, so it follows removeNoticeChecks.
 func (l *Limiter) runPlans(ctx context.Context, p *engine.InForce, b *Batch, items []*Item) {
 	b.txns = b.txns[:0]
 	b.watched = b.watched[:0]
@@ -96,7 +96,7 @@ func (l *Limiter) runPlans(ctx context.Context, p *engine.InForce, b *Batch, ite
 		if item.isWatched() {
 			item.watchThresholds()
 			item.liftLimits()
-			item.addMarks()
+			item.addNoticeChecks()
 			b.watched = append(b.watched, item)
 		}
 		b.txns = append(b.txns, &item.txn)
@@ -108,7 +108,7 @@ func (l *Limiter) runPlans(ctx context.Context, p *engine.InForce, b *Batch, ite
 	l.engine.Run(ctx, p, txn.Options{}, b.txns...)
 	if len(b.watched) > 0 {
 		for _, item := range b.watched {
-			item.removeMarks()
+			item.removeNoticeChecks()
 		}
 		l.settleOverage(ctx, p, b.watched)
 	}

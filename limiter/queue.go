@@ -64,10 +64,10 @@ func (l *Limiter) goesOnWaiting(f *formatter, item *Item) bool {
 	for n, at := range item.plan.Queued {
 		switch o := &item.txn.Outcomes[n]; {
 		case o.Cause == txn.Unreachable && item.plan.Checks[at].Queuing.Length > 0:
-			l.tellToAskAgain(f, item, at, o, silentPause)
+			l.answerAskAgain(f, item, at, o, silentPause)
 			return true
 		case hasPlace(o):
-			l.tellToAskAgain(f, item, at, o, o.RetryAfter)
+			l.answerAskAgain(f, item, at, o, o.RetryAfter)
 			return true
 		case !o.Allowed:
 			return false
@@ -92,18 +92,18 @@ func (l *Limiter) mustWait(f *formatter, item *Item, refusal int) bool {
 	}
 	o := &item.txn.Outcomes[refusal]
 	if item.Request.Place != "" { // another request has been quicker
-		l.tellToAskAgain(f, item, refusal, o, o.RetryAfter)
+		l.answerAskAgain(f, item, refusal, o, o.RetryAfter)
 		return true
 	}
 	for _, at := range item.plan.Queued {
 		item.policy.WaitsIn(item.plan.Buckets[at]).Begun.Add(1)
 	}
-	l.tellToAskAgain(f, item, refusal, o, firstPause)
+	l.answerAskAgain(f, item, refusal, o, firstPause)
 	return true
 }
 
-// tellToAskAgain writes the answer of a request that waits for the bucket at that index, whose outcome is o.
-func (l *Limiter) tellToAskAgain(f *formatter, item *Item, at int, o *txn.Outcome, pause time.Duration) {
+// answerAskAgain writes the answer of a request that waits for the bucket at that index, whose outcome is o.
+func (l *Limiter) answerAskAgain(f *formatter, item *Item, at int, o *txn.Outcome, pause time.Duration) {
 	d, b := &item.Decision, item.plan.Buckets[at]
 	message := l.texts.in(item.Request.Locale, item.Request.AcceptLanguage).plain[messageRateLimited]
 	d.refuse(ReasonConcurrency, b.Scope, message, uncomputedWait)

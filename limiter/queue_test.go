@@ -220,7 +220,7 @@ func TestLastTryGivesUpItsPlace(t *testing.T) {
 	})
 }
 
-func TestKeyWithoutRoomIsRefusedAtOnce(t *testing.T) {
+func TestKeyWithoutCapacityIsRefusedAtOnce(t *testing.T) {
 	config := limitertest.Config{
 		Policy: limitertest.Parse(t, "version: 1\n"+exports("limit: 2, wait: 30s", "  filler: {limit: 1, window: 1h}")),
 		Room:   func() *shard.Room { return shard.NewRoom(8) },

@@ -48,7 +48,7 @@ func (l *Limiter) receipt(t *txn.Txn, now time.Time) (r Receipt) {
 	return r
 }
 
-func (r *Receipt) appendMembers(dst []byte) []byte {
+func (r *Receipt) appendJSONFields(dst []byte) []byte {
 	if r.ReservedAt != "" {
 		dst = fastjson.AppendString(append(dst, `,"reserved_at":`...), r.ReservedAt)
 	}

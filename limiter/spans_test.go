@@ -144,7 +144,7 @@ func TestChecksWithSpans(t *testing.T) {
 	})
 }
 
-func TestBriefPeriodKeepsThreeCounters(t *testing.T) {
+func TestSubMinutePeriodKeepsThreeCounters(t *testing.T) {
 	withPaces(t, func(t *testing.T, s *limitertest.Nodes, ask func(buckets, fields string) string) {
 		for range 100 {
 			s.Clock.Advance(time.Second)

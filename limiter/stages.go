@@ -39,13 +39,13 @@ type windowsInUse map[uint64]bool
 func (w *windowsInUse) add(item *Item) {
 	for i := range item.plan.Checks {
 		c := &item.plan.Checks[i]
-		if c.Former.Window == 0 && c.Elsewhere == nil {
+		if c.Former.Window == 0 && c.OtherWindows == nil {
 			continue
 		}
 		if *w == nil {
 			*w = make(windowsInUse)
 		}
-		(*w)[c.Fingerprint] = c.Elsewhere != nil
+		(*w)[c.Fingerprint] = c.OtherWindows != nil
 	}
 }
 
@@ -65,14 +65,14 @@ func (w windowsInUse) changedBy(item *Item) bool {
 }
 
 func (w windowsInUse) differsFrom(c *leaky.Check) bool {
-	if leaves, used := w[c.Fingerprint]; used && leaves != (c.Elsewhere != nil) {
+	if leaves, used := w[c.Fingerprint]; used && leaves != (c.OtherWindows != nil) {
 		return true
 	}
-	if c.Elsewhere == nil {
+	if c.OtherWindows == nil {
 		_, used := w[c.Former.Fingerprint]
 		return used
 	}
-	for _, other := range *c.Elsewhere {
+	for _, other := range *c.OtherWindows {
 		if _, used := w[other.Fingerprint]; used {
 			return true
 		}

@@ -152,7 +152,7 @@ func askAllWays(t *testing.T, rules string) (rows []string) {
 			})
 		}
 	}
-	for !apply(leaky.Take, filler).NoRoom {
+	for !apply(leaky.Take, filler).NoCapacity {
 		filler.Fingerprint += 2
 	}
 	for _, ask := range cells {

@@ -8,7 +8,7 @@ import (
 // describeEstimates returns the text of the fault that the node estimates, or "" if it does not.
 func (n *Node) describeEstimates() string {
 	wrong := n.cluster.EstimateErrors()
-	if n.cluster.Room().Estimates().Bytes() == 0 && wrong.Exhausted == 0 {
+	if n.cluster.Room().Sketch().Bytes() == 0 && wrong.Exhausted == 0 {
 		return ""
 	}
 	describe := func(share float64) string {

@@ -118,7 +118,7 @@ func TestWarningComesAtNineTenthsOfEachBound(t *testing.T) {
 				check.Fingerprint |= 1
 				check.Rule = dailyRule(t, leaky.Period)
 			}
-			if table.Apply(leaky.Take, &check, now, func(uint64) {}).NoRoom {
+			if table.Apply(leaky.Take, &check, now, func(uint64) {}).NoCapacity {
 				break
 			}
 			if near == 0 && nearsBound(room, 1) {

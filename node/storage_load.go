@@ -88,7 +88,7 @@ func (s *storage) continueSnapshot(info snapshot.Info, loadErr error) {
 
 // loadEstimates only logs a failure, because a fail-over loses as much.
 func (s *storage) loadEstimates() {
-	if err := s.cluster.Disk().LoadEstimates(s.paths.Snapshot, s.cluster.Room().Estimates()); err != nil {
+	if err := s.cluster.Disk().LoadEstimates(s.paths.Snapshot, s.cluster.Room().Sketch()); err != nil {
 		s.log.Warn("cannot load the estimates, so keys that had no room get their limits once more",
 			"file", s.paths.Estimates, "error", err, "hint", "the next save replaces the file; if this recurs, check the disk")
 	}

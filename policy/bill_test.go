@@ -19,7 +19,7 @@ buckets:
 	expect := func(what string, checks []leaky.Check, want string) {
 		var got []string
 		for _, c := range checks {
-			got = append(got, fmt.Sprint(c.Rule.Window().Hours(), " ", c.Bill))
+			got = append(got, fmt.Sprint(c.Rule.Window().Hours(), " ", c.Billed))
 		}
 		slices.Sort(got)
 		if fmt.Sprint(got) != want {
@@ -29,5 +29,5 @@ buckets:
 	request := policy.Request{Buckets: []string{"api"}, Caller: policy.Caller{Account: "alice"}}
 	expect("the peeks before a take", plan(t, p, request).PeeksAtOtherPlans, "[720 true 720 true]")
 	request.Action = "peek"
-	expect("the search of a peek", *plan(t, p, request).Checks[0].Elsewhere, "[168 true 2 false 24 true]")
+	expect("the search of a peek", *plan(t, p, request).Checks[0].OtherWindows, "[168 true 2 false 24 true]")
 }

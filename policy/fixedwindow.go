@@ -21,7 +21,7 @@ func InFixedWindow(c *leaky.Check, now time.Time) {
 	c.Rule = FixedWindowRule(c.Rule)
 	seconds := int64(c.Rule.Window() / time.Second)
 	end := time.Unix((now.Unix()/seconds+1)*seconds, 0)
-	if c.Rule.Brief() {
+	if c.Rule.IsSubMinutePeriod() {
 		c.InZone(end)
 	}
 	c.InPeriod(end, now)

@@ -8,7 +8,7 @@ import "weir/leaky"
 // The window is short, because a try can stay counted without a failure: the handler may crash, and a full node may not clear it. The
 // reset of a quota with so short a window does not wait for the replica, so a right login does not either. The two counts are separate,
 // so up to limit-1 earlier failures add to the guesses.
-const triesWindow = leaky.BriefWindow
+const triesWindow = leaky.ShortQuotaWindow
 
 // CountsTries reports whether the rule is a lockout that also counts tries. Without succeed, right guesses would use them up.
 func (r *OperationRule) CountsTries() bool { return r.Kind == LockoutRule && r.ClearedBySucceed }

@@ -164,7 +164,7 @@ func TestDecodesEncodedReplies(t *testing.T) {
 				o.Results = append(o.Results, leaky.Result{
 					Allowed:    allowed,
 					Never:      !allowed && !full && rapid.Bool().Draw(t, "never"),
-					NoRoom:     full,
+					NoCapacity: full,
 					Remaining:  rapid.Int64Min(0).Draw(t, "remaining"),
 					RetryAfter: time.Duration(rapid.Int64Min(0).Draw(t, "retry after")),
 					ResetAfter: time.Duration(rapid.Int64Min(0).Draw(t, "reset after")),

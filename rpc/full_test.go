@@ -24,12 +24,12 @@ func TestFlagOfABillDependsOnItsKind(t *testing.T) {
 		{leaky.Bucket, false, window, "00"},
 		{leaky.Bucket, true, window, "04"},
 	} {
-		check := leaky.Check{Partition: 5, Fingerprint: 6, Rule: mustRule(t, tt.kind, 3, time.Second), Bill: tt.isBill}
+		check := leaky.Check{Partition: 5, Fingerprint: 6, Rule: mustRule(t, tt.kind, 3, time.Second), Billed: tt.isBill}
 		frame := rpc.EncodeRequest(7, &rpc.DecideRequest{Groups: [][]leaky.Check{{check}}})[4:]
 		if want := wire(t, "97 03 07 00 00 a0 00 91 91", fmt.Sprintf(tt.form, tt.flags)); string(frame) != string(want) {
 			t.Errorf("%s, a bill: %t: got %x, want %x", tt.kind, tt.isBill, frame, want)
 		}
-		if _, read, err := rpc.DecodeRequest(frame); err != nil || read.Groups[0][0].Bill != tt.isBill {
+		if _, read, err := rpc.DecodeRequest(frame); err != nil || read.Groups[0][0].Billed != tt.isBill {
 			t.Errorf("%s, a bill: %t: read %+v, %v", tt.kind, tt.isBill, read, err)
 		}
 	}
@@ -38,7 +38,7 @@ func TestFlagOfABillDependsOnItsKind(t *testing.T) {
 // estimating answers every check as a full node answers a take that it counts by an estimate.
 type estimating struct{ rpc.Handler }
 
-var estimatedTake = leaky.Result{Allowed: true, NoRoom: true, Remedy: leaky.Stored}
+var estimatedTake = leaky.Result{Allowed: true, NoCapacity: true, Remedy: leaky.Stored}
 
 func (estimating) Decide(_ context.Context, _ rpc.Node, _ *rpc.DecideRequest, reply *rpc.DecideReply) (
 	func(context.Context, *rpc.DecideReply) error, error,

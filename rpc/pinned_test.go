@@ -35,7 +35,7 @@ func TestRareFramesNeverChange(t *testing.T) {
 	pin.Bytes(t, "a reply with a place", EncodeReply(7, 5, &DecideReply{Groups: []GroupResult{{Results: queued}}})[4:],
 		"95 04 07 05 00", "91 93 00 a0 91", "94 40 00 09 00")
 
-	results := []leaky.Result{{NoRoom: true}, {ShadowRefused: true}, {Remaining: -3}}
+	results := []leaky.Result{{NoCapacity: true}, {ShadowRefused: true}, {Remaining: -3}}
 	pin.Bytes(t, "a reply", EncodeReply(7, 5, &DecideReply{Groups: []GroupResult{{Results: results}}}),
 		"00000019", "95 04 07 05 00", "91 93 00 a0 93", "94 04 00 00 00", "94 08 00 00 00", "94 10 03 00 00")
 

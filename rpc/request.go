@@ -203,7 +203,7 @@ func (e *encoder) reply(id uint64, clock int64, reply *DecideReply) {
 		for j := range g.Results {
 			r := &g.Results[j]
 			e.array(4)
-			e.flags(r.Allowed, r.Never, r.NoRoom, r.ShadowRefused, r.Remaining < 0, r.Remedy == leaky.Stored, r.Remedy == leaky.Queued)
+			e.flags(r.Allowed, r.Never, r.NoCapacity, r.ShadowRefused, r.Remaining < 0, r.Remedy == leaky.Stored, r.Remedy == leaky.Queued)
 			e.uint(uint64(max(r.Remaining, -r.Remaining)))
 			e.uint(uint64(r.RetryAfter))
 			e.uint(uint64(r.ResetAfter))
@@ -235,7 +235,7 @@ func (d *decoder) reply(reply *DecideReply) error {
 func (d *decoder) result() (r leaky.Result) {
 	d.array("result", 4, 4, 1)
 	var negative, stored, queued bool
-	d.flags("flags", &r.Allowed, &r.Never, &r.NoRoom, &r.ShadowRefused, &negative, &stored, &queued)
+	d.flags("flags", &r.Allowed, &r.Never, &r.NoCapacity, &r.ShadowRefused, &negative, &stored, &queued)
 	r.Remedy = cmp.Or(leaky.Stored.If(stored), leaky.Queued.If(queued))
 	r.Remaining = int64(d.uint("remaining", maxInt64))
 	if negative {

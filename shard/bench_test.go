@@ -49,7 +49,7 @@ func BenchmarkTake(b *testing.B) {
 	for name, build := range map[string]func() []taker{"table": tables, "twin": twins} {
 		for _, keys := range []uint64{10_000, 1_000_000} {
 			b.Run(fmt.Sprintf("%s/keys=%d", name, keys), func(b *testing.B) {
-				all, r := build(), long(b, 1_000_000)
+				all, r := build(), longWindow(b, 1_000_000)
 				for n := range keys {
 					f := scattered(n)
 					all[f%partitions].Take(&leaky.Check{Fingerprint: f, Rule: r, Cost: 1}, t0)
@@ -73,7 +73,7 @@ func BenchmarkTake(b *testing.B) {
 func BenchmarkRefuse(b *testing.B) {
 	for name, build := range map[string]func() []taker{"table": tables, "twin": twins} {
 		b.Run(name, func(b *testing.B) {
-			table, r := build()[0], long(b, 1)
+			table, r := build()[0], longWindow(b, 1)
 			table.Take(&leaky.Check{Fingerprint: 7, Rule: r, Cost: 1}, t0)
 			b.ReportAllocs()
 			b.ResetTimer()
@@ -91,7 +91,7 @@ func BenchmarkRefuse(b *testing.B) {
 func BenchmarkInsert(b *testing.B) {
 	for name, build := range map[string]func() []taker{"table": tables, "twin": twins} {
 		b.Run(name, func(b *testing.B) {
-			all, r := build(), long(b, 1)
+			all, r := build(), longWindow(b, 1)
 			var keys atomic.Uint64
 			b.ReportAllocs()
 			b.RunParallel(func(pb *testing.PB) {

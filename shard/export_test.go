@@ -17,10 +17,10 @@ func (t *Table) Generations() (n int) {
 	return n
 }
 
-// Slots returns the number of slots in all generations.
-func (t *Table) Slots() (n int) {
+// Entries returns the number of slots in all generations.
+func (t *Table) Entries() (n int) {
 	for g := t.first.Load(); g != nil; g = g.next.Load() {
-		n += len(g.slots)
+		n += len(g.entries)
 	}
 	return n
 }
@@ -30,7 +30,7 @@ func (t *Table) Probes(fingerprint uint64) int {
 	g := t.first.Load()
 	start := g.start(fingerprint)
 	for n := 0; ; n++ {
-		if f := g.slots[(start+n)%len(g.slots)].fingerprint.Load(); f == fingerprint || f == 0 || f == frozen {
+		if f := g.entries[(start+n)%len(g.entries)].fingerprint.Load(); f == fingerprint || f == 0 || f == frozen {
 			return n + 1
 		}
 	}
@@ -42,9 +42,9 @@ func (t *Table) Places() int64 { return t.room.waiters.Load() }
 // Waiters returns the number of places in the queue of one count.
 func (t *Table) Waiters(fingerprint uint64) int { return len(t.queues.byCount[fingerprint].waiters) }
 
-// CachedSeats returns how many seats of a count's row the table has cached.
-func (t *Table) CachedSeats(fingerprint uint64) int {
-	if cache := t.seats.Load(); cache != nil {
+// CachedSlots returns how many seats of a count's row the table has cached.
+func (t *Table) CachedSlots(fingerprint uint64) int {
+	if cache := t.cachedSlots.Load(); cache != nil {
 		return len(cache.byCount[fingerprint])
 	}
 	return 0

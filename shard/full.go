@@ -6,9 +6,9 @@ import "weir/leaky"
 type OnFull uint8
 
 const (
-	// Estimate counts the key in the sketch, whose memory it shares with other keys, see outside.go. A check with
-	// [leaky.Check].Bill is admitted instead.
-	Estimate OnFull = iota
+	// Approximate counts the key in the sketch, whose memory it shares with other keys, see outside.go. A check with
+	// [leaky.Check].Billed is admitted instead.
+	Approximate OnFull = iota
 	// Refuse refuses the key's requests.
 	Refuse
 	// Admit decides as if the key's count were empty. A charge is lost.
@@ -24,12 +24,12 @@ func (r *Room) SetOnFull(f OnFull) { r.onFull.Store(uint32(f)) }
 // OnFull returns what SetOnFull has set.
 func (r *Room) OnFull() OnFull { return OnFull(r.onFull.Load()) }
 
-// Estimated returns the number of takes and charges that found no room, and that an estimate has decided.
-func (r *Room) Estimated() int64 { return r.estimated.Load() }
+// Approximated returns the number of takes and charges that found no room, and that an estimate has decided.
+func (r *Room) Approximated() int64 { return r.approximated.Load() }
 
 // TurnedAway returns the number of other decisions that found no room. Refused peeks count, too.
 func (r *Room) TurnedAway() (admitted, refused int64) {
-	return r.admitted.Load(), r.refused.Load() + r.early.Load()
+	return r.admitted.Load(), r.refused.Load() + r.refusedEarly.Load()
 }
 
 // Full receives a value after a decision has found no room. The owner of the tables should
@@ -38,7 +38,7 @@ func (r *Room) Full() <-chan struct{} { return r.full }
 
 // peek returns the result of a peek at a count that has no room, given the result for an empty count.
 func (r *Room) peek(empty leaky.Result) leaky.Result {
-	empty.NoRoom = true
+	empty.NoCapacity = true
 	empty.Allowed = r.OnFull() != Refuse
 	return empty
 }
@@ -54,7 +54,7 @@ func (r *Room) turnAway(taken, peeked leaky.Result) leaky.Result {
 
 // unstored returns the result for units that a table had no room to store.
 func unstored(res leaky.Result) leaky.Result {
-	res.NoRoom = true
+	res.NoCapacity = true
 	return res
 }
 
@@ -70,8 +70,8 @@ func (r *Room) countUnstored(action leaky.Action, c *leaky.Check, res leaky.Resu
 	}
 }
 
-func (r *Room) countEstimate() {
-	r.estimated.Add(1)
+func (r *Room) countApproximated() {
+	r.approximated.Add(1)
 	signal(r.full)
 }
 
@@ -83,14 +83,14 @@ func (r *Room) countRefusal() {
 
 // countEarlyRefusal notes the refusal of a check that asks ahead for room.
 func (r *Room) countEarlyRefusal() {
-	r.early.Add(1)
+	r.refusedEarly.Add(1)
 	signal(r.full)
 }
 
 // notePeek counts the result if it refuses a peek under [Refuse], and returns it. A take of several counts ends with
 // such a peek, and the holder cannot tell that from other peeks.
 func (r *Room) notePeek(action leaky.Action, res leaky.Result) leaky.Result {
-	if res.NoRoom && !res.Allowed && action == leaky.Peek && r.OnFull() == Refuse {
+	if res.NoCapacity && !res.Allowed && action == leaky.Peek && r.OnFull() == Refuse {
 		r.countEarlyRefusal()
 	}
 	return res

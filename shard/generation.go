@@ -14,31 +14,31 @@ const (
 	frozen = ^uint64(0)
 	moved  = leaky.Word(-1)
 
-	// minSlots is the size of the smallest generation.
-	minSlots = 8
+	// minEntries is the size of the smallest generation.
+	minEntries = 8
 	// spread scatters fingerprints that are not evenly distributed. It is 2^64 divided by
 	// the golden ratio, made odd (Knuth, The Art of Computer Programming, volume 3,
 	// section 6.4).
 	spread = 0x9E3779B97F4A7C15
 )
 
-// slot holds one word under its fingerprint. The package comment lists its states.
-type slot struct {
+// entry holds one word under its fingerprint. The package comment lists its states.
+type entry struct {
 	// fingerprint is 0 while the slot is empty. It changes only once.
 	fingerprint atomic.Uint64
 	// state is the [leaky.Word], or moved.
 	state atomic.Int64
 }
 
-func (s *slot) word() leaky.Word { return leaky.Word(s.state.Load()) }
+func (e *entry) word() leaky.Word { return leaky.Word(e.state.Load()) }
 
-func (s *slot) swap(from, to leaky.Word) bool {
-	return s.state.CompareAndSwap(int64(from), int64(to))
+func (e *entry) swap(from, to leaky.Word) bool {
+	return e.state.CompareAndSwap(int64(from), int64(to))
 }
 
 // generation is an array of slots with a fixed size.
 type generation struct {
-	slots []slot
+	entries []entry
 	// maxClaims is three quarters of the slots. The others stay unclaimed, so that every probe ends.
 	maxClaims int64
 	// claims is the number of slots that are claimed, or about to be.
@@ -50,31 +50,31 @@ type generation struct {
 // newGeneration returns a generation that is half full with that many words. It has room
 // for half as many more.
 func newGeneration(words int) *generation {
-	n := max(minSlots, 2*words)
-	return &generation{slots: make([]slot, n), maxClaims: int64(n) * 3 / 4}
+	n := max(minEntries, 2*words)
+	return &generation{entries: make([]entry, n), maxClaims: int64(n) * 3 / 4}
 }
 
 // start returns the index at which a probe for the fingerprint begins.
 func (g *generation) start(fingerprint uint64) int {
-	i, _ := bits.Mul64(fingerprint*spread, uint64(len(g.slots)))
+	i, _ := bits.Mul64(fingerprint*spread, uint64(len(g.entries)))
 	return int(i)
 }
 
 // find returns the slot of the fingerprint, or the empty slot to claim for it. It returns
 // nil if the search must continue in the next generation.
-func (g *generation) find(fingerprint uint64) (s *slot, found bool) {
-	slots := g.slots
+func (g *generation) find(fingerprint uint64) (e *entry, found bool) {
+	entries := g.entries
 	for i := g.start(fingerprint); ; {
-		s := &slots[i]
-		switch s.fingerprint.Load() {
+		e := &entries[i]
+		switch e.fingerprint.Load() {
 		case fingerprint:
-			return s, true
+			return e, true
 		case 0:
-			return s, false
+			return e, false
 		case frozen:
 			return nil, false
 		}
-		if i++; i == len(slots) {
+		if i++; i == len(entries) {
 			i = 0
 		}
 	}
@@ -82,12 +82,12 @@ func (g *generation) find(fingerprint uint64) (s *slot, found bool) {
 
 // claim gives the empty slot to the fingerprint. It returns storeNew, storeAgain if
 // another goroutine was faster, or storeGrow if the generation is full.
-func (g *generation) claim(s *slot, fingerprint uint64) storeResult {
+func (g *generation) claim(e *entry, fingerprint uint64) storeResult {
 	if g.claims.Add(1) > g.maxClaims {
 		g.claims.Add(-1)
 		return storeGrow
 	}
-	if !s.fingerprint.CompareAndSwap(0, fingerprint) {
+	if !e.fingerprint.CompareAndSwap(0, fingerprint) {
 		g.claims.Add(-1)
 		return storeAgain
 	}
@@ -96,8 +96,8 @@ func (g *generation) claim(s *slot, fingerprint uint64) storeResult {
 
 // count returns the number of words that are live at now.
 func (g *generation) count(now int64) (live int) {
-	for i := range g.slots {
-		if w := g.slots[i].word(); !leaky.Expired(w, now) {
+	for i := range g.entries {
+		if w := g.entries[i].word(); !leaky.Expired(w, now) {
 			live++
 		}
 	}
@@ -107,9 +107,9 @@ func (g *generation) count(now int64) (live int) {
 // verify panics if the generation contradicts the package comment. If it is over, all its
 // words must have been moved. Else every fingerprint must be found in its slot.
 func (g *generation) verify(over bool) {
-	for i := range g.slots {
-		s := &g.slots[i]
-		fingerprint, word := s.fingerprint.Load(), s.word()
+	for i := range g.entries {
+		e := &g.entries[i]
+		fingerprint, word := e.fingerprint.Load(), e.word()
 		switch {
 		case over && fingerprint == 0:
 			panic(fmt.Sprintf("shard: a rebuild left slot %d empty", i))
@@ -118,11 +118,11 @@ func (g *generation) verify(over bool) {
 		case fingerprint == 0 || fingerprint == frozen:
 			continue
 		}
-		if at, found := g.find(fingerprint); !over && (!found || at != s) {
+		if at, found := g.find(fingerprint); !over && (!found || at != e) {
 			panic(fmt.Sprintf("shard: fingerprint %x is in slot %d, but a probe ends elsewhere", fingerprint, i))
 		}
 	}
-	if n := g.claims.Load(); n > int64(len(g.slots)) {
-		panic(fmt.Sprintf("shard: %d claims of %d slots", n, len(g.slots)))
+	if n := g.claims.Load(); n > int64(len(g.entries)) {
+		panic(fmt.Sprintf("shard: %d claims of %d slots", n, len(g.entries)))
 	}
 }

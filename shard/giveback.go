@@ -9,53 +9,53 @@ import "weir/leaky"
 // in the table would come back.
 
 // giveBack applies a refund, a reset or a release to the key's count and to its estimate. The caller must hold estimating.
-func (e *estimate) giveBack(action leaky.Action, changed report) leaky.Result {
-	t, c := e.table, e.check
-	own := c.Rule.Used(t.peekAtUnit(c, e.now))
+func (a *approximation) giveBack(action leaky.Action, changed changeFunc) leaky.Result {
+	t, c := a.table, a.check
+	own := c.Rule.Used(t.peekAtUnit(c, a.now))
 	switch action {
 	case leaky.Reset:
-		e.reset()
-		t.inherit(c, 0, e.now, changed)
+		a.reset()
+		t.inherit(c, 0, a.now, changed)
 	case leaky.Refund:
-		e.refund(own)
+		a.refund(own)
 		if c.Cost >= own {
-			t.inherit(c, 0, e.now, changed)
+			t.inherit(c, 0, a.now, changed)
 		}
 	}
-	res := t.applyToOwn(action, c, e.now, changed)
-	e.read()
-	if e.units == 0 || t.hasCount(c, e.now) {
+	res := t.applyToOwn(action, c, a.now, changed)
+	a.read()
+	if a.units == 0 || t.hasCount(c, a.now) {
 		return res
 	}
-	return e.balance(action)
+	return a.balance(action)
 }
 
-func (e *estimate) reset() {
-	c, sketch := e.check, &e.table.room.sketch
-	sketch.Reset(e.class.Group, c.Fingerprint, e.after)
-	sketch.Reset(sharedClass(c).Group, c.Fingerprint, e.after)
-	for class := range e.table.room.otherWindows(c) {
-		sketch.Reset(class.Group, c.Fingerprint, e.after)
+func (a *approximation) reset() {
+	c, sketch := a.check, &a.table.room.sketch
+	sketch.Reset(a.class.Group, c.Fingerprint, a.after)
+	sketch.Reset(sharedClass(c).Group, c.Fingerprint, a.after)
+	for class := range a.table.room.otherWindows(c) {
+		sketch.Reset(class.Group, c.Fingerprint, a.after)
 	}
 }
 
 // refund lowers the estimate of a key whose own count has so many units, before that count gets the refund.
-func (e *estimate) refund(own int64) {
-	c, sketch := e.check, &e.table.room.sketch
-	held := e.units
+func (a *approximation) refund(own int64) {
+	c, sketch := a.check, &a.table.room.sketch
+	held := a.units
 	if own > 0 {
-		held = own + e.table.inherited(c)
+		held = own + a.table.inherited(c)
 	}
-	mayBePaused := c.Queues() && held >= c.Rule.Limit() // a sheet cannot tell a pause from a whole limit of units
+	mayBePaused := c.UsesTurns() && held >= c.Rule.Limit() // a sheet cannot tell a pause from a whole limit of units
 	if mayBePaused || c.Rule.Traits().NoRefund || c.Cost <= 0 {
 		return
 	}
 	left := max(held-c.Cost, 0)
-	refunded := sketch.Refund(e.class, c.Fingerprint, e.units-left, e.after)
-	if sharedClass(c) == Unmarked {
-		sketch.Refund(Unmarked, c.Fingerprint, e.units-left-refunded, e.after)
+	refunded := sketch.Refund(a.class, c.Fingerprint, a.units-left, a.after)
+	if sharedClass(c) == UnknownRule {
+		sketch.Refund(UnknownRule, c.Fingerprint, a.units-left-refunded, a.after)
 	}
-	for class := range e.table.room.otherWindows(c) {
-		sketch.Refund(class, c.Fingerprint, c.Cost, e.after)
+	for class := range a.table.room.otherWindows(c) {
+		sketch.Refund(class, c.Fingerprint, c.Cost, a.after)
 	}
 }

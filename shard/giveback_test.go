@@ -103,25 +103,25 @@ func TestOnlyATakeThatIsCountedIsRefundable(t *testing.T) {
 		equal(t, kind.String()+", by an estimate", isRefundable(), true)
 		table.room.SetOnFull(Admit)
 		equal(t, kind.String()+", admitted", isRefundable(), false)
-		table.room.SetOnFull(Estimate)
-		c.Bill = true
+		table.room.SetOnFull(Approximate)
+		c.Billed = true
 		equal(t, kind.String()+", a bill", isRefundable(), false)
-		c.Bill = false
+		c.Billed = false
 		drain(table)
 		equal(t, kind.String()+", in a count that begins with an estimate", isRefundable(), true)
 	}
 }
 
-func TestRefundShowsTheEstimateThatStays(t *testing.T) {
+func TestRefundShowsTheApproximateCountThatStays(t *testing.T) {
 	table, c := fullTable(), visitor(leaky.Bucket, 5, 1)
 	passes(table, c, 4, spanStart)
 	res := correct(table, leaky.Refund, c, spanStart)
-	equal(t, "flags", res.Flags, leaky.Flags{Allowed: true, NoRoom: true})
+	equal(t, "flags", res.Flags, leaky.Flags{Allowed: true, NoCapacity: true})
 	equal(t, "remaining", res.Remaining, 2)
 	equal(t, "the rest", correct(table, leaky.Refund, withCost(c, 3), spanStart), leaky.Result{Allowed: true, Remaining: 5})
 }
 
-func TestResetEmptiesAnEstimateEvenIfItIsFalse(t *testing.T) {
+func TestResetEmptiesAnApproximateCountEvenIfItIsFalse(t *testing.T) {
 	for _, kind := range resettableKinds {
 		table, c := fullTable(), visitor(kind, 5, 1)
 		saturate(table, c, spanStart)
@@ -149,7 +149,7 @@ func TestResetEndsWaitsAndDroppedCounts(t *testing.T) {
 	drain(table)
 	coupon := visitor(leaky.Period, 1, 2)
 	passes(table, coupon, 1, spanStart)
-	drop(table, Unmarked, coupon, 1, spanStart)
+	drop(table, UnknownRule, coupon, 1, spanStart)
 	correct(table, leaky.Reset, coupon, spanStart)
 	equal(t, "a count that was dropped after a restart", passes(table, coupon, 9, spanStart), 1)
 }
@@ -161,7 +161,7 @@ func TestResetNeedsNotTheLimitOfTheTakes(t *testing.T) {
 	equal(t, "left", leftOf(table, c), 100)
 }
 
-func TestFixedEstimateIsFoundWithoutItsSpan(t *testing.T) {
+func TestFixedApproximateCountIsFoundWithoutItsSpan(t *testing.T) {
 	table, c := fullTable(), visitor(leaky.Fixed, 5, 1)
 	spanless := c
 	spanless.Rule, _ = leaky.NewRule(leaky.Fixed, 5, time.Second)
@@ -181,7 +181,7 @@ func TestGivingBackLeavesOtherKeysAlone(t *testing.T) {
 	equal(t, "guesses", passes(table, guesser, 9, spanStart), 0)
 }
 
-func TestRefundKeepsWhatASheetHasClipped(t *testing.T) {
+func TestRefundKeepsWhatAGridHasClipped(t *testing.T) {
 	table, c := fullTable(), visitor(leaky.Period, 5, 1)
 	correct(table, leaky.Charge, withCost(c, 100), spanStart)
 	correct(table, leaky.Refund, withCost(c, 7), spanStart)
@@ -194,7 +194,7 @@ func TestSettlementsBeyondTheLimitAreExact(t *testing.T) {
 		table.room.sketch.SetSize(1 << 26) // so that the parts of the count share no cells
 		passes(table, withCost(c, 400), 2, spanStart)
 		equal(t, kind.String()+", settled at 700", correct(table, leaky.Charge, withCost(c, 300), spanStart).Remaining, -100)
-		reload(t, table.room.Estimates())
+		reload(t, table.room.Sketch())
 		equal(t, kind.String()+", settled at 10", correct(table, leaky.Refund, withCost(c, 390), spanStart).Remaining, 290)
 		correct(table, leaky.Charge, withCost(c, 7000), spanStart)
 		correct(table, leaky.Refund, withCost(c, 6000), spanStart)
@@ -221,7 +221,7 @@ func TestChargeOfAnotherKeyCostsNoRefund(t *testing.T) {
 func TestRefundFindsAUnitThatWasDroppedAfterARestart(t *testing.T) {
 	table, c := NewTable(NewRoom(smallCapacity)), visitor(leaky.Period, 1, 1)
 	passes(table, c, 1, spanStart)
-	drop(table, Unmarked, c, 1, spanStart)
+	drop(table, UnknownRule, c, 1, spanStart)
 	correct(table, leaky.Refund, withCost(c, 5), spanStart)
 	equal(t, "passes", passes(table, c, 9, spanStart), 1)
 }
@@ -238,11 +238,11 @@ func TestNodeRemembersTheRefundsThatTheManualPromises(t *testing.T) {
 			for key := range uint64(loginsAtCapacity) {
 				refused += 1 - rightLogins(r.Table, leaky.Check{Fingerprint: leaky.Derive(1, key), Rule: rule, Cost: 1}, 1, r.now)
 			}
-			equal(t, "forgotten refunds", r.room.EstimateErrors(r.now).ForgottenRefunds, 0)
+			equal(t, "forgotten refunds", r.room.SketchErrors(r.now).ForgottenRefunds, 0)
 			r.now += int64(window / 20)
-			r.room.Estimates().Sweep(r.now)
+			r.room.Sketch().Sweep(r.now)
 		}
-		equal(t, "the logins are estimated", r.room.Estimated(), 60*loginsAtCapacity)
+		equal(t, "the logins are estimated", r.room.Approximated(), 60*loginsAtCapacity)
 		equal(t, "refused logins", refused, 0)
 	}
 }
@@ -251,13 +251,13 @@ func TestRefundsSurviveARestart(t *testing.T) {
 	before, after, c := fullTable(), fullTable(), visitor(leaky.Bucket, 5, 1)
 	now := spanStart
 	for range 60 {
-		now += estimateWindow / 20
+		now += sketchWindow / 20
 		rightLogins(before, c, 1, now)
 	}
 	passes(before, c, 2, now)
 	var saved bytes.Buffer
-	equal(t, "encoding", before.room.Estimates().Encode(&saved), nil)
-	equal(t, "decoding", after.room.Estimates().Decode(&saved, int64(saved.Len()), 0), nil)
+	equal(t, "encoding", before.room.Sketch().Encode(&saved), nil)
+	equal(t, "decoding", after.room.Sketch().Decode(&saved, int64(saved.Len()), 0), nil)
 	equal(t, "passes", passes(after, c, 9, now), 3)
 }
 
@@ -286,15 +286,15 @@ func TestGivingBackAdmitsNoMoreThanAnUnboundedTable(t *testing.T) {
 			passed := make(map[uint64][]int64)
 			now, flood := spanStart, 0
 			for step := range 200 {
-				now += random.Int64N(estimateWindow / 15)
+				now += random.Int64N(sketchWindow / 15)
 				if step%20 == 0 {
 					flood = []int{0, 4, 20, 20}[random.IntN(4)]
 				}
 				if random.IntN(50) == 0 {
-					reload(rt, table.room.Estimates())
+					reload(rt, table.room.Sketch())
 				}
 				table.Sweep(now)
-				table.room.Estimates().Sweep(now)
+				table.room.Sketch().Sweep(now)
 				for range flood {
 					stranger := visitor(kind, limit, random.Uint64())
 					rightLogins(table, stranger, random.IntN(2), now)
@@ -340,7 +340,7 @@ func withoutLast(times []int64) []int64 {
 }
 
 // reload saves the estimates, and replaces them by what it has saved.
-func reload(t rapid.TB, e Estimates) {
+func reload(t rapid.TB, e Sketch) {
 	var saved bytes.Buffer
 	if err := e.Encode(&saved); err != nil {
 		t.Fatal(err)

@@ -40,8 +40,8 @@ type Inflow struct {
 	ceiling atomic.Int64
 	// forgiven is the number of decisions that had found no room before growth began to count.
 	forgiven atomic.Int64
-	// hadRoom is true once a review has found the room not crowded, and its own invented counters below half of the capacity.
-	hadRoom atomic.Bool
+	// wasUncrowded is true once a review has found the room not crowded, and its own invented counters below half of the capacity.
+	wasUncrowded atomic.Bool
 }
 
 // newInflow returns the gauge of an empty room. It has no allowance yet.
@@ -49,60 +49,60 @@ func newInflow(room measured) *Inflow { return &Inflow{room: room, capacity: roo
 
 // Expect announces copies. Growth counts anew, unless the room is crowded already: a flood could otherwise hide
 // behind a series of hand-overs.
-func (g *Inflow) Expect() {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if !g.room.Crowded() {
-		g.inherited.Store(g.room.Held())
-		g.forgiven.Store(g.turnedAway())
+func (in *Inflow) Expect() {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if !in.room.Crowded() {
+		in.inherited.Store(in.room.Held())
+		in.forgiven.Store(in.turnedAway())
 	}
 }
 
 // Move keeps that many copies out of the growth. Call it after they have arrived, or with a negative number before they
 // leave. In that order, concurrent calls cannot turn them into lasting growth.
-func (g *Inflow) Move(counts int64) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.inherited.Add(counts)
-	g.ceiling.Add(counts)
+func (in *Inflow) Move(counts int64) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.inherited.Add(counts)
+	in.ceiling.Add(counts)
 }
 
 // Review notes that counts have expired, and renews the allowance. own is the number of counts in the partitions and
 // replicas that the membership assigns to this node. The allowance lets their invented keys reach the shares of short
 // windows, and no more.
-func (g *Inflow) Review(own int64) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	c, held := g.capacity, g.room.Held()
-	g.inherited.Store(min(g.inherited.Load(), held))
+func (in *Inflow) Review(own int64) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	c, held := in.capacity, in.room.Held()
+	in.inherited.Store(min(in.inherited.Load(), held))
 
 	scale := float64(own) / float64(max(held, 1))
-	counters := int64(scale * float64(g.room.Counters()))
-	others := int64(scale*float64(g.room.Invented())) - counters
+	counters := int64(scale * float64(in.room.Counters()))
+	others := int64(scale*float64(in.room.Invented())) - counters
 	free := min(c/2+c/8-counters, c/2-others)
-	unspent := min(g.ceiling.Load()-held, c/8)
-	g.ceiling.Store(held + max(unspent, free))
+	unspent := min(in.ceiling.Load()-held, c/8)
+	in.ceiling.Store(held + max(unspent, free))
 
-	if counters < c/2 && !g.room.Crowded() {
-		g.hadRoom.Store(true)
+	if counters < c/2 && !in.room.Crowded() {
+		in.wasUncrowded.Store(true)
 	}
 }
 
 // Allows reports whether an invented key may exceed its share, given the number of counts with it.
-func (g *Inflow) Allows(held int64) bool {
-	return held <= g.ceiling.Load() && held-g.inherited.Load() <= g.capacity/8
+func (in *Inflow) Allows(held int64) bool {
+	return held <= in.ceiling.Load() && held-in.inherited.Load() <= in.capacity/8
 }
 
 // Overrun reports whether new keys have asked for a sixteenth of the capacity beyond what the room has inherited.
-func (g *Inflow) Overrun() bool {
-	grown := g.room.Held() - g.inherited.Load()
-	return grown+g.turnedAway()-g.forgiven.Load() >= g.capacity/16
+func (in *Inflow) Overrun() bool {
+	grown := in.room.Held() - in.inherited.Load()
+	return grown+in.turnedAway()-in.forgiven.Load() >= in.capacity/16
 }
 
 // StartedCrowded reports whether every review since the node's start has found it crowded.
-func (g *Inflow) StartedCrowded() bool { return !g.hadRoom.Load() }
+func (in *Inflow) StartedCrowded() bool { return !in.wasUncrowded.Load() }
 
-func (g *Inflow) turnedAway() int64 {
-	admitted, refused := g.room.TurnedAway()
+func (in *Inflow) turnedAway() int64 {
+	admitted, refused := in.room.TurnedAway()
 	return admitted + refused
 }

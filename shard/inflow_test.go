@@ -15,7 +15,7 @@ func (r *counters) Counters() int64            { return r.held }
 func (r *counters) Crowded() bool              { return r.held >= 800 }
 func (r *counters) TurnedAway() (int64, int64) { return 0, r.refused }
 
-func TestOnlyFreeRoomRenewsTheAllowance(t *testing.T) {
+func TestOnlyFreeCapacityRenewsTheAllowance(t *testing.T) {
 	r := new(counters)
 	g := newInflow(r)
 	for _, step := range []struct {

@@ -19,20 +19,20 @@ func blockedForADay(kind leaky.Kind, key uint64) leaky.Check {
 
 // inflate gives a key three units that it has not taken, as a flood does.
 func inflate(t *Table, c leaky.Check) {
-	t.room.sketch.Add(classOf(&c), inPeriod(c, spanStart).Fingerprint, 3, spanStart, estimateWindow)
+	t.room.sketch.Add(classOf(&c), inPeriod(c, spanStart).Fingerprint, 3, spanStart, sketchWindow)
 }
 
-func TestCountThatBeginsWithAnEstimateStartsNoPenalty(t *testing.T) {
+func TestCountThatBeginsWithAnApproximateCountStartsNoPenalty(t *testing.T) {
 	for _, kind := range penalizedKinds {
 		table, c := NewTable(NewRoom(smallCapacity)), blockedForADay(kind, 1)
 		inflate(table, c)
 		equal(t, kind.String()+", passes", passes(table, c, 4, spanStart), 2)
-		equal(t, kind.String()+", the refusal", request(table, c, spanStart).Flags, leaky.Flags{NoRoom: true})
+		equal(t, kind.String()+", the refusal", request(table, c, spanStart).Flags, leaky.Flags{NoCapacity: true})
 		table.room.sketch.Forget(0)
 		passes(table, c, 2, spanStart)
 		equal(t, kind.String()+", penalties, also after the sheet has ended", table.room.PenaltiesStarted(""), 0)
 
-		passes(table, c, 6, spanStart+2*estimateWindow)
+		passes(table, c, 6, spanStart+2*sketchWindow)
 		equal(t, kind.String()+", penalties two windows later", table.room.PenaltiesStarted(""), 1)
 	}
 }

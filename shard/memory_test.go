@@ -96,7 +96,7 @@ func TestSetCompletesRebuilds(t *testing.T) {
 	}
 }
 
-func TestExpiredWordsTakeLittleOfASmallRoom(t *testing.T) {
+func TestExpiredWordsTakeLittleOfASmallCapacity(t *testing.T) {
 	r := rule(t, 1, time.Millisecond)
 	for capacity, want := range map[int64]int{10_000: 6, 1 << 19: 24, 1 << 30: 42, 0: 42} {
 		table, most := shard.NewTable(shard.NewRoom(capacity)), 0
@@ -119,7 +119,7 @@ func TestSizeOfGrownTable(t *testing.T) {
 		for key := range uint64(9794) {
 			table.Take(&leaky.Check{Fingerprint: 2*key + 2, Rule: r, Cost: 1}, t0)
 		}
-		if got, want := table.Slots(), 16_184; got != want {
+		if got, want := table.Entries(), 16_184; got != want {
 			t.Errorf("room for %d: %d slots, want %d", capacity, got, want)
 		}
 	}

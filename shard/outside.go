@@ -13,7 +13,7 @@ import (
 //
 //   - With a count of its own it never reads the sketch, so no flood reaches it, and it takes no lock.
 //   - If it gets room, its count begins with its estimate. A period keeps those units apart, see inherited.go.
-//   - A count moves back if it is dropped, see [Table.KeepEstimate], or if it rolls and gets no room for its next cell.
+//   - A count moves back if it is dropped, see [Table.KeepInSketch], or if it rolls and gets no room for its next cell.
 //
 // A refund or a reset lowers the estimate of its own key, and of no other, see giveback.go. Other nodes get no copy of the sketch.
 //
@@ -21,43 +21,43 @@ import (
 // finds room, misses its units.
 
 // applyToCount applies an action as if the count had no penalty.
-func (t *Table) applyToCount(action leaky.Action, c *leaky.Check, now int64, changed report) leaky.Result {
-	if isIdle := t.room.sketch.Idle() && !t.guests.exist.Load(); isIdle || !t.mayHaveEstimate(action, c) {
+func (t *Table) applyToCount(action leaky.Action, c *leaky.Check, now int64, changed changeFunc) leaky.Result {
+	if isIdle := t.room.sketch.Idle() && !t.overflow.exist.Load(); isIdle || !t.mayCountOutside(action, c) {
 		res := t.applyToWords(action, c, now, changed)
-		if !res.NoRoom {
+		if !res.NoCapacity {
 			return res
 		}
-		if !t.room.estimates(c) {
+		if !t.room.approximates(c) {
 			t.room.countUnstored(action, c, res)
 			return res
 		}
 	}
 	if c.Rule.Traits().Tickets {
-		return t.applyWithGuests(action, c, now, changed)
+		return t.applyWithOverflow(action, c, now, changed)
 	}
 	if !action.GivesBack() && t.hasCount(c, now) {
 		if res := t.applyToOwn(action, c, now, changed); !isUnstored(res) {
 			return res
 		}
 	}
-	t.estimating.Lock()
-	defer t.estimating.Unlock()
-	return t.applyWithEstimate(action, c, now, changed)
+	t.approximating.Lock()
+	defer t.approximating.Unlock()
+	return t.applyWithSketch(action, c, now, changed)
 }
 
-// mayHaveEstimate reports whether any key of the check's rule counts outside the table.
-func (t *Table) mayHaveEstimate(action leaky.Action, c *leaky.Check) bool {
+// mayCountOutside reports whether any key of the check's rule counts outside the table.
+func (t *Table) mayCountOutside(action leaky.Action, c *leaky.Check) bool {
 	switch {
-	case !t.room.estimates(c):
+	case !t.room.approximates(c):
 		return false
 	case c.Rule.Traits().Tickets:
-		return t.guests.exist.Load()
+		return t.overflow.exist.Load()
 	}
-	return !c.Rule.Bans() && t.room.hasSheets(action, c)
+	return !c.Rule.Bans() && t.room.hasGrids(action, c)
 }
 
 // isUnstored reports whether a result of the table admits units for which it has no room.
-func isUnstored(res leaky.Result) bool { return res.NoRoom && res.Allowed }
+func isUnstored(res leaky.Result) bool { return res.NoCapacity && res.Allowed }
 
 // peekAtUnit returns what the table says about one further unit of a count without slots.
 func (t *Table) peekAtUnit(c *leaky.Check, now int64) leaky.Result {
@@ -71,8 +71,8 @@ func (t *Table) hasCount(c *leaky.Check, now int64) bool {
 	return c.Rule.Used(t.peekAtUnit(c, now)) > 0
 }
 
-// applyWithEstimate applies an action to a key that may have no count of its own. The caller must hold estimating.
-func (t *Table) applyWithEstimate(action leaky.Action, c *leaky.Check, now int64, changed report) leaky.Result {
+// applyWithSketch applies an action to a key that may have no count of its own. The caller must hold estimating.
+func (t *Table) applyWithSketch(action leaky.Action, c *leaky.Check, now int64, changed changeFunc) leaky.Result {
 	if !action.GivesBack() && t.hasCount(c, now) {
 		res := t.applyToOwn(action, c, now, changed)
 		if !isUnstored(res) || action == leaky.Peek {
@@ -80,33 +80,33 @@ func (t *Table) applyWithEstimate(action leaky.Action, c *leaky.Check, now int64
 		}
 		t.moveCells(c, now, changed)
 	}
-	e := estimate{table: t, check: c, now: now}
-	e.read()
+	a := approximation{table: t, check: c, now: now}
+	a.read()
 	kind := c.Rule.Traits()
 	canBeCharged := kind.Drains || kind.Counts
 	switch {
 	case action == leaky.Peek:
-		return e.peek()
+		return a.peek()
 	case action.Takes():
-		return e.take(changed)
+		return a.take(changed)
 	case action.GivesBack():
-		return e.giveBack(action, changed)
+		return a.giveBack(action, changed)
 	case action == leaky.Charge && canBeCharged && c.Cost > 0:
-		return e.spend(action, changed)
+		return a.spend(action, changed)
 	}
 	res := t.applyToOwn(action, c, now, changed)
 	if t.hasCount(c, now) {
 		return res
 	}
 	t.inherit(c, 0, now, changed)
-	if e.units == 0 {
+	if a.units == 0 {
 		return res
 	}
-	return e.balance(action) // those units stay
+	return a.balance(action) // those units stay
 }
 
 // moveCells moves the units of a rolling count to the sketch.
-func (t *Table) moveCells(c *leaky.Check, now int64, changed report) {
+func (t *Table) moveCells(c *leaky.Check, now int64, changed changeFunc) {
 	if c.Rule.Traits().Cells == 0 { // the count has only expired meanwhile
 		return
 	}

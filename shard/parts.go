@@ -19,8 +19,8 @@ func (t *Table) IsPart(fingerprint uint64, now int64) bool {
 		return true
 	}
 	slots := leaky.CountOfFirstWord(fingerprint)
-	for seat := range min(leaky.TallyUnits(t.Get(fingerprint)), leaky.MaxSlots) {
-		if isLive(leaky.SlotWordOf(slots, firstWord(seat))) {
+	for slot := range min(leaky.TallyUnits(t.Get(fingerprint)), leaky.MaxSlots) {
+		if isLive(leaky.SlotWordOf(slots, firstWord(slot))) {
 			return true
 		}
 	}

@@ -23,12 +23,12 @@ const (
 
 // pause returns how long a waiter should pause before it asks again. unserved is the number of waiters ahead of it for which
 // no slot is free.
-func (r *row) pause(o occupancy, ahead []waiter, unserved int64) time.Duration {
+func (r *slotRow) pause(o occupancy, ahead []waiter, unserved int64) time.Duration {
 	limit := r.check.Rule.Limit()
 	// The pause is an eighth of the estimated wait. The next in turn asks more often, because its slot is idle until it does.
-	estimated := r.timePerTurn(o) / 32 * time.Duration(4*unserved+1)
+	expected := r.timePerTurn(o) / 32 * time.Duration(4*unserved+1)
 	least := shortestPause + shortestJob*time.Duration(unserved)/time.Duration(limit)
-	pause := min(max(estimated, least), longestPause)
+	pause := min(max(expected, least), longestPause)
 	if free := limit - o.used; pause > watchfulPause && !outlast(ahead, free, r.now+int64(pause)) {
 		return watchfulPause
 	}
@@ -36,7 +36,7 @@ func (r *row) pause(o occupancy, ahead []waiter, unserved int64) time.Duration {
 }
 
 // timePerTurn guesses from the ages of the occupants how much time passes between two releases.
-func (r *row) timePerTurn(o occupancy) time.Duration {
+func (r *slotRow) timePerTurn(o occupancy) time.Duration {
 	if o.used == 0 {
 		return 0
 	}

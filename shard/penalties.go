@@ -7,11 +7,11 @@ import (
 	"weir/leaky"
 )
 
-// penaltyRoom is the rule by which penalties need room: that of long-lived counts, however soon one ends.
-var penaltyRoom, _ = leaky.NewRule(leaky.Bucket, 1, long)
+// penaltyCapacityRule is the rule by which penalties need room: that of long-lived counts, however soon one ends.
+var penaltyCapacityRule, _ = leaky.NewRule(leaky.Bucket, 1, longWindow)
 
 // applyWithPenalty applies an action to a bucket with block_for, see [leaky.Penalty].
-func (t *Table) applyWithPenalty(action leaky.Action, c *leaky.Check, now int64, changed report) leaky.Result {
+func (t *Table) applyWithPenalty(action leaky.Action, c *leaky.Check, now int64, changed changeFunc) leaky.Result {
 	if action == leaky.Reset {
 		t.put(c.Penalty.End(), 0, now, changed)
 		t.put(c.Penalty.Repeats(), 0, now, changed)
@@ -30,11 +30,11 @@ func (t *Table) applyWithPenalty(action leaky.Action, c *leaky.Check, now int64,
 	case rest > 0:
 		return penalized(t.ownResult(leaky.Peek, c, now, changed), rest)
 	case c.Cost == 0 && !c.PeekOnly:
-		if res, lacks := t.lacksRoomForCharge(action, c, now); lacks {
+		if res, lacks := t.lacksCapacityForCharge(action, c, now); lacks {
 			return res
 		}
 	}
-	res := t.room.notePeek(action, t.doubted(c, t.ownResult(action, c, now, changed), now))
+	res := t.room.notePeek(action, t.flagIfInherited(c, t.ownResult(action, c, now, changed), now))
 	if attempted := action.Takes() || c.Attempt; attempted && exhausted(c, res) {
 		return penalized(res, t.startPenalty(c, now, changed))
 	}
@@ -42,7 +42,7 @@ func (t *Table) applyWithPenalty(action leaky.Action, c *leaky.Check, now int64,
 }
 
 // ownResult applies an action as if the count had no penalty.
-func (t *Table) ownResult(action leaky.Action, c *leaky.Check, now int64, changed report) leaky.Result {
+func (t *Table) ownResult(action leaky.Action, c *leaky.Check, now int64, changed changeFunc) leaky.Result {
 	res := t.applyToCount(action, c, now, changed)
 	if left := c.Penalty.PeriodLeft; left > 0 {
 		res.RetryAfter = min(res.RetryAfter, left)
@@ -66,65 +66,65 @@ func penalized(res leaky.Result, rest time.Duration) leaky.Result {
 
 // exhausted reports whether the count refuses because its units are spent.
 func exhausted(c *leaky.Check, res leaky.Result) bool {
-	return !res.Allowed && !res.Never && !res.NoRoom && !c.Rule.Bans()
+	return !res.Allowed && !res.Never && !res.NoCapacity && !c.Rule.Bans()
 }
 
-// doubted sets NoRoom in a refusal if the count may still hold units of the estimate with which it began. Such a refusal may
+// flagIfInherited sets NoCapacity in a refusal if the count may still hold units of the estimate with which it began. Such a refusal may
 // be false, and so starts no penalty.
-func (t *Table) doubted(c *leaky.Check, res leaky.Result, now int64) leaky.Result {
-	if exhausted(c, res) && t.isInDoubt(c, now) {
-		res.NoRoom = true
+func (t *Table) flagIfInherited(c *leaky.Check, res leaky.Result, now int64) leaky.Result {
+	if exhausted(c, res) && t.mayHoldInherited(c, now) {
+		res.NoCapacity = true
 	}
 	return res
 }
 
 // overcharges reports whether a charge would exceed the limit.
 func (t *Table) overcharges(c *leaky.Check, now int64) bool {
-	res := t.doubted(c, t.applyToCount(leaky.Peek, c, now, ignoreChange), now)
+	res := t.flagIfInherited(c, t.applyToCount(leaky.Peek, c, now, ignoreChange), now)
 	return exhausted(c, res) || res.Never && c.Cost > 0
 }
 
-// lacksRoomForCharge decides a check of cost 0 if the node could not store the charge that may follow, or if that
+// lacksCapacityForCharge decides a check of cost 0 if the node could not store the charge that may follow, or if that
 // charge could start no penalty. Only a penalty refuses a cost of 0, so the key would otherwise have no limit.
-func (t *Table) lacksRoomForCharge(action leaky.Action, c *leaky.Check, now int64) (_ leaky.Result, lacks bool) {
+func (t *Table) lacksCapacityForCharge(action leaky.Action, c *leaky.Check, now int64) (_ leaky.Result, lacks bool) {
 	unit := *c
 	unit.Cost = 1
-	res := t.doubted(c, t.ownResult(leaky.Peek, &unit, now, ignoreChange), now)
-	if exhausted(c, res) && t.lacksRoomForPenalty(c.Penalty) {
+	res := t.flagIfInherited(c, t.ownResult(leaky.Peek, &unit, now, ignoreChange), now)
+	if exhausted(c, res) && t.lacksCapacityForPenalty(c.Penalty) {
 		if action.Takes() || c.Attempt { // an operator's look must not make the node seem full
 			t.room.countEarlyRefusal()
 		}
 		res.RetryAfter = min(res.RetryAfter, c.Penalty.For[0]) // room may return long before a period ends
 		return res, true
 	}
-	return t.room.notePeek(leaky.Peek, res), res.NoRoom
+	return t.room.notePeek(leaky.Peek, res), res.NoCapacity
 }
 
-func (t *Table) lacksRoomForPenalty(b *leaky.Penalty) bool {
-	return len(b.For) > 0 && t.Get(b.End()) == 0 && t.room.lacks(b.End(), &penaltyRoom)
+func (t *Table) lacksCapacityForPenalty(p *leaky.Penalty) bool {
+	return len(p.For) > 0 && t.Get(p.End()) == 0 && t.room.lacks(p.End(), &penaltyCapacityRule)
 }
 
 // startPenalty starts the next penalty, and returns its duration. That is 0 if the node has no room for it.
-func (t *Table) startPenalty(c *leaky.Check, now int64, changed report) time.Duration {
-	b := c.Penalty
-	if len(b.For) == 0 {
+func (t *Table) startPenalty(c *leaky.Check, now int64, changed changeFunc) time.Duration {
+	p := c.Penalty
+	if len(p.For) == 0 {
 		return 0
 	}
-	if t.lacksRoomForPenalty(b) {
+	if t.lacksCapacityForPenalty(p) {
 		t.room.countRefusal()
 		return 0
 	}
 	var earlier int64
-	if w := int64(t.Get(b.Repeats())); w-w%tick > now {
-		earlier = min(w%tick, int64(len(b.For)-1))
+	if w := int64(t.Get(p.Repeats())); w-w%tick > now {
+		earlier = min(w%tick, int64(len(p.For)-1))
 	}
-	length := b.For[earlier]
+	length := p.For[earlier]
 	end := now + int64(length)
-	t.put(b.End(), leaky.Word(end), now, changed)
-	if len(b.For) > 1 {
-		t.put(b.Repeats(), leaky.Word(ceilTick(end+int64(b.Longest()))+earlier+1), now, changed)
+	t.put(p.End(), leaky.Word(end), now, changed)
+	if len(p.For) > 1 {
+		t.put(p.Repeats(), leaky.Word(ceilTick(end+int64(p.Longest()))+earlier+1), now, changed)
 	}
-	t.room.penalties().add(b.Bucket)
+	t.room.penalties().add(p.Bucket)
 	return length
 }
 
@@ -136,10 +136,10 @@ type penaltyCounts struct {
 }
 
 func (r *Room) penalties() *penaltyCounts {
-	if r.started.Load() == nil {
-		r.started.CompareAndSwap(nil, &penaltyCounts{byBucket: make(map[uint64]uint64)})
+	if r.penaltiesStarted.Load() == nil {
+		r.penaltiesStarted.CompareAndSwap(nil, &penaltyCounts{byBucket: make(map[uint64]uint64)})
 	}
-	return r.started.Load()
+	return r.penaltiesStarted.Load()
 }
 
 func (c *penaltyCounts) add(bucket uint64) {

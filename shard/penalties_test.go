@@ -108,7 +108,7 @@ func TestOnlyExceedingTheLimitStartsABlock(t *testing.T) {
 	}
 }
 
-func TestBlocksLeaveRoomLikeLongLivedBuckets(t *testing.T) {
+func TestBlocksLeaveCapacityLikeLongLivedBuckets(t *testing.T) {
 	room := NewRoom(160)
 	table, c := NewTable(room), checksWithPenalty(time.Minute)[0]
 	for i := range uint64(139) {

@@ -7,6 +7,6 @@ import (
 )
 
 // The transcript in rpc/testdata pins the words of every kind, but its counts are too low to reach this modulus.
-func TestDigitsOfMarksNeverChange(t *testing.T) {
-	pin.Equal(t, "the modulus by which a mark checks its cell", markDigits, 999)
+func TestChecksumOfCellsNeverChanges(t *testing.T) {
+	pin.Equal(t, "the modulus by which a mark checks its cell", checksumModulus, 999)
 }

@@ -80,8 +80,8 @@ type queues struct {
 	byCount map[uint64]queue
 }
 
-// standing is what a queue means for one request.
-type standing struct {
+// queueVerdict is what a queue means for one request.
+type queueVerdict struct {
 	mustWait bool          // mustWait says that no free slot is left for the request.
 	pause    time.Duration // pause is the time until the request should ask again. It is 0 unless it waits with a place.
 }
@@ -108,10 +108,10 @@ func (r *Room) hasPlaceBehind(ahead int, isInQueue bool) bool {
 }
 
 // consultQueue returns the standing of the check's request, and stores its place if the check says so.
-func (r *row) consultQueue(o occupancy) standing {
+func (r *slotRow) consultQueue(o occupancy) queueVerdict {
 	c, q := r.check, &r.table.queues
 	if c.Queuing == (leaky.Queuing{}) && !q.exist.Load() {
-		return standing{mustWait: o.used >= c.Rule.Limit()}
+		return queueVerdict{mustWait: o.used >= c.Rule.Limit()}
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -119,15 +119,15 @@ func (r *row) consultQueue(o occupancy) standing {
 	ahead := queue.waiters[:position]
 	promised := r.promisedSlots(o, ahead)
 	unserved := int64(position) - promised
-	hasRoom := r.table.room.hasPlaceBehind(position, isInQueue)
-	mayWait := hasRoom && unserved < int64(c.Queuing.Length)
+	hasCapacity := r.table.room.hasPlaceBehind(position, isInQueue)
+	mayWait := hasCapacity && unserved < int64(c.Queuing.Length)
 
-	s := standing{mustWait: o.used+promised >= own.limit}
+	s := queueVerdict{mustWait: o.used+promised >= own.limit}
 	if s.mustWait && mayWait {
 		s.pause = r.pause(o, ahead, unserved)
 	}
 	if rest := r.untilWaitersReturn(own); rest > 0 && mayWait {
-		s = standing{mustWait: true, pause: min(cmp.Or(s.pause, longestPause), rest)}
+		s = queueVerdict{mustWait: true, pause: min(cmp.Or(s.pause, longestPause), rest)}
 	}
 	if !c.Queuing.KeepsPlace {
 		return s
@@ -136,7 +136,7 @@ func (r *row) consultQueue(o occupancy) standing {
 	// A request whose turn has come may still wait in the queue of another count, which then chooses the pause.
 	own.lapses = r.now + int64(cmp.Or(s.pause, longestPause)+grace)
 	isTurnedAway := s.mustWait && !mayWait
-	switch keeps := hasRoom && !isTurnedAway; {
+	switch keeps := hasCapacity && !isTurnedAway; {
 	case keeps && isInQueue:
 		queue.waiters[position] = own
 	case keeps:
@@ -153,7 +153,7 @@ func (r *row) consultQueue(o occupancy) standing {
 
 // locateWaiter returns the count's queue, and the place that the check's request has or would have in it. No other place
 // in that queue has lapsed. The caller must hold the mutex of the queues.
-func (r *row) locateWaiter() (q queue, own waiter, position int, isInQueue bool) {
+func (r *slotRow) locateWaiter() (q queue, own waiter, position int, isInQueue bool) {
 	c := r.check
 	q = r.table.queues.byCount[c.Fingerprint]
 	own = waiter{ticket: c.Ticket, arrived: r.now - int64(c.Queuing.Waited), limit: c.Rule.Limit()}
@@ -203,7 +203,7 @@ func keepEarliest(waiters []waiter, arrived int64) int64 {
 }
 
 // promisedSlots returns how many of the slots that the check could use belong to the waiters ahead of it.
-func (r *row) promisedSlots(o occupancy, ahead []waiter) (promised int64) {
+func (r *slotRow) promisedSlots(o occupancy, ahead []waiter) (promised int64) {
 	for i := 0; i < len(ahead) && o.used+promised < r.check.Rule.Limit(); i++ {
 		if o.used+promised < ahead[i].limit {
 			promised++
@@ -213,7 +213,7 @@ func (r *row) promisedSlots(o occupancy, ahead []waiter) (promised int64) {
 }
 
 // slotsOfWaiters is [row.promisedSlots] for a caller that does not hold the mutex of the queues.
-func (r *row) slotsOfWaiters(o occupancy) int64 {
+func (r *slotRow) slotsOfWaiters(o occupancy) int64 {
 	q := &r.table.queues
 	if !q.exist.Load() {
 		return 0
@@ -226,7 +226,7 @@ func (r *row) slotsOfWaiters(o occupancy) int64 {
 
 // untilWaitersReturn returns how long a waiter of the previous holder must still leave to the others, see
 // [Table.ExpectWaiters]. For any other waiter it returns 0 or less.
-func (r *row) untilWaitersReturn(w waiter) time.Duration {
+func (r *slotRow) untilWaitersReturn(w waiter) time.Duration {
 	movedAt := r.table.queues.movedAt.Load()
 	if movedAt == 0 || w.arrived >= movedAt || r.now < movedAt {
 		return 0
@@ -235,7 +235,7 @@ func (r *row) untilWaitersReturn(w waiter) time.Duration {
 }
 
 // leaveQueue removes the place of the check's request, if it has one.
-func (r *row) leaveQueue() {
+func (r *slotRow) leaveQueue() {
 	c, q := r.check, &r.table.queues
 	if !q.exist.Load() {
 		return

@@ -28,15 +28,15 @@ func race(f func(worker int)) {
 	wg.Wait()
 }
 
-// long returns a rule whose counts do not drain during a test.
-func long(t testing.TB, limit int64) leaky.Rule { return rule(t, limit, 24*time.Hour) }
+// longWindow returns a rule whose counts do not drain during a test.
+func longWindow(t testing.TB, limit int64) leaky.Rule { return rule(t, limit, 24*time.Hour) }
 
 // All workers insert the same keys in the same order, so they compete for each slot.
 func TestRaceToClaimOneSlot(t *testing.T) {
 	for name, fingerprint := range families() {
 		t.Run(name, func(t *testing.T) {
 			const keys, limit = 300, 3
-			table, r := shard.NewTable(shard.NewRoom(0)), long(t, limit)
+			table, r := shard.NewTable(shard.NewRoom(0)), longWindow(t, limit)
 			var admitted [keys]atomic.Int64
 			race(func(int) {
 				for key := range uint64(keys) {
@@ -61,7 +61,7 @@ func TestRaceToClaimOneSlot(t *testing.T) {
 // rebuilds move.
 func TestRaceOfTakesWithGrowth(t *testing.T) {
 	const contended, limit, fresh = 50, 1000, 4000
-	table, r := shard.NewTable(shard.NewRoom(0)), long(t, limit)
+	table, r := shard.NewTable(shard.NewRoom(0)), longWindow(t, limit)
 	var admitted [contended]atomic.Int64
 	race(func(worker int) {
 		for i := range fresh {
@@ -125,7 +125,7 @@ func TestRaceOfTakesWithExpiry(t *testing.T) {
 
 // A rebuild must not restore a word that a refund has lowered.
 func TestRaceOfRefundsWithRebuild(t *testing.T) {
-	table, r := shard.NewTable(shard.NewRoom(0)), long(t, 1000)
+	table, r := shard.NewTable(shard.NewRoom(0)), longWindow(t, 1000)
 	c := leaky.Check{Fingerprint: 7, Rule: r, Cost: 1}
 	var balance atomic.Int64
 	race(func(worker int) {
@@ -156,7 +156,7 @@ func TestRaceOfRefundsWithRebuild(t *testing.T) {
 // Copies are merged while the same keys are taken and the table grows.
 func TestRaceOfMergesWithTakes(t *testing.T) {
 	const keys = 2000
-	table, r := shard.NewTable(shard.NewRoom(0)), long(t, 10)
+	table, r := shard.NewTable(shard.NewRoom(0)), longWindow(t, 10)
 	interval := leaky.Word(24 * time.Hour / 10)
 	race(func(worker int) {
 		for key := range uint64(keys) {
@@ -178,7 +178,7 @@ func TestRaceOfMergesWithTakes(t *testing.T) {
 
 // Each clear allows at most one more take.
 func TestRaceOfClearingWithTakes(t *testing.T) {
-	table, r := shard.NewTable(shard.NewRoom(0)), long(t, 1)
+	table, r := shard.NewTable(shard.NewRoom(0)), longWindow(t, 1)
 	var admitted atomic.Int64
 	var clears atomic.Int64
 	race(func(worker int) {
@@ -199,15 +199,15 @@ func TestRaceOfClearingWithTakes(t *testing.T) {
 		t.Errorf("admitted %d, want 1 to %d", n, clears.Load()+1)
 	}
 	table.Clear()
-	if table.Len() != 0 || table.Slots() > 16 {
-		t.Errorf("%d words, %d slots after a clear", table.Len(), table.Slots())
+	if table.Len() != 0 || table.Entries() > 16 {
+		t.Errorf("%d words, %d slots after a clear", table.Len(), table.Entries())
 	}
 }
 
 // Range must return each key once, and every key that was in the table before it began.
 func TestRaceOfRangeWithGrowth(t *testing.T) {
 	const before = 500
-	table, r := shard.NewTable(shard.NewRoom(0)), long(t, 1)
+	table, r := shard.NewTable(shard.NewRoom(0)), longWindow(t, 1)
 	for key := range uint64(before) {
 		table.Take(&leaky.Check{Fingerprint: key + 1, Rule: r, Cost: 1}, t0)
 	}
@@ -239,7 +239,7 @@ func TestRaceOfRangeWithGrowth(t *testing.T) {
 
 // The workers never exceed the capacity. A worker that loses a race for a slot must release
 // the room that it has reserved.
-func TestRaceForRoom(t *testing.T) {
+func TestRaceForCapacity(t *testing.T) {
 	room := shard.NewRoom(1000)
 	room.SetOnFull(shard.Refuse)
 	tables := []*shard.Table{shard.NewTable(room), shard.NewTable(room), shard.NewTable(room)}

@@ -42,8 +42,8 @@ func TestReservedTableTakesWordsInTheOrderOfRange(t *testing.T) {
 	if probes := probesOfStoring(table, inOrderOfRange(n)); probes != 1 {
 		t.Errorf("%d probes for each word, want 1", probes)
 	}
-	if table.Slots() != 2*(n+1) || table.Get(1) != later {
-		t.Errorf("%d slots, and the earlier word is %d", table.Slots(), table.Get(1))
+	if table.Entries() != 2*(n+1) || table.Get(1) != later {
+		t.Errorf("%d slots, and the earlier word is %d", table.Entries(), table.Get(1))
 	}
 }
 

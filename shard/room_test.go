@@ -7,11 +7,11 @@ import (
 	"weir/shard"
 )
 
-func TestBucketsWithoutAccountTakeHalfOfTheRoom(t *testing.T) {
+func TestBucketsWithoutAccountTakeHalfOfTheCapacity(t *testing.T) {
 	room := shard.NewRoom(4)
 	room.SetOnFull(shard.Refuse)
 	table := shard.NewTable(room)
-	r := long(t, 1)
+	r := longWindow(t, 1)
 	for _, take := range []struct {
 		fingerprint uint64 // odd: of a caller without account
 		allowed     bool

@@ -17,8 +17,8 @@ import (
 // secondGrace is how long such a count outlives its second, for nodes whose wall clocks are behind.
 const secondGrace = int64(2 * time.Second)
 
-// second is the count of a one-second period that this table has begun.
-type second struct {
+// secondCount is the count of a one-second period that this table has begun.
+type secondCount struct {
 	fingerprint uint64
 	// due is when to empty the count: secondGrace after the end of its period.
 	due int64
@@ -26,12 +26,12 @@ type second struct {
 	expiry int64
 }
 
-// seconds has a table's counts of one-second periods that it has not yet reported as empty.
-type seconds struct {
+// secondCounts has a table's counts of one-second periods that it has not yet reported as empty.
+type secondCounts struct {
 	// mu protects list. Lock it before Table.mu.
 	mu sync.Mutex
 	// list is in the order in which the counts began.
-	list []second
+	list []secondCount
 }
 
 // isOfASecond reports whether the check counts in a period of one second, and nobody reads the count afterwards.
@@ -40,7 +40,7 @@ func isOfASecond(c *leaky.Check) bool {
 }
 
 // applyToSecond is applyToCount for a check in a one-second period. If that begins a count, it notes when to empty it.
-func (t *Table) applyToSecond(action leaky.Action, c *leaky.Check, now int64, changed report) leaky.Result {
+func (t *Table) applyToSecond(action leaky.Action, c *leaky.Check, now int64, changed changeFunc) leaky.Result {
 	isNew := t.Get(c.Fingerprint) == 0
 	res := t.applyToCount(action, c, now, changed)
 	if !isNew {
@@ -48,13 +48,13 @@ func (t *Table) applyToSecond(action leaky.Action, c *leaky.Check, now int64, ch
 	}
 	if word := t.Get(c.Fingerprint); word != 0 {
 		due := now + int64(c.Rule.Interval()) + secondGrace
-		t.beginSecond(second{c.Fingerprint, due, leaky.TallyExpiry(word) + int64(time.Minute)}, now, changed)
+		t.beginSecond(secondCount{c.Fingerprint, due, leaky.TallyExpiry(word) + int64(time.Minute)}, now, changed)
 	}
 	return res
 }
 
 // beginSecond notes a new count, and empties and reports those that are due.
-func (t *Table) beginSecond(begun second, now int64, changed report) {
+func (t *Table) beginSecond(begun secondCount, now int64, changed changeFunc) {
 	s := &t.seconds
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -77,13 +77,13 @@ func (t *Table) sweepSeconds(now int64) {
 			t.emptySecond(each, now)
 		}
 	}
-	s.list = slices.DeleteFunc(s.list, func(each second) bool { return each.expiry <= now })
+	s.list = slices.DeleteFunc(s.list, func(each secondCount) bool { return each.expiry <= now })
 	if len(s.list) == 0 {
 		s.list = nil
 	}
 }
 
-func (t *Table) emptySecond(ended second, now int64) {
+func (t *Table) emptySecond(ended secondCount, now int64) {
 	if word := t.Get(ended.fingerprint); word != 0 && leaky.TallyExpiry(word) <= ended.expiry {
 		t.Set(ended.fingerprint, 0, now)
 	}

@@ -14,7 +14,7 @@ func inWindow(key uint64, length time.Duration, now int64) *leaky.Check {
 	r, _ := leaky.NewRule(leaky.Period, 2, length)
 	c := &leaky.Check{Fingerprint: key<<1 | 1, Rule: r, Cost: 1}
 	end := time.Unix(0, now).Truncate(length).Add(length)
-	if r.Brief() {
+	if r.IsSubMinutePeriod() {
 		c.InZone(end)
 	}
 	c.InPeriod(end, time.Unix(0, now))

@@ -9,7 +9,7 @@ import (
 	"weir/shard"
 )
 
-func TestFloodsLeaveRoomForOtherKinds(t *testing.T) {
+func TestFloodsLeaveCapacityForOtherKinds(t *testing.T) {
 	type kind struct {
 		kind     leaky.Kind
 		window   time.Duration
@@ -52,7 +52,7 @@ func TestFloodsLeaveRoomForOtherKinds(t *testing.T) {
 	}
 }
 
-func TestCopiesOfLongWindowsLeaveRoomForShortOnes(t *testing.T) {
+func TestCopiesOfLongWindowsLeaveCapacityForShortOnes(t *testing.T) {
 	room := shard.NewRoom(1600)
 	room.SetOnFull(shard.Refuse)
 	table, admitted := shard.NewTable(room), 0

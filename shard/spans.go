@@ -11,7 +11,7 @@ import (
 const maxLive = 23
 
 // applyToSpan applies an action to a count of [leaky.Fixed] or [leaky.Rolling].
-func (t *Table) applyToSpan(action leaky.Action, c *leaky.Check, now int64, changed report) leaky.Result {
+func (t *Table) applyToSpan(action leaky.Action, c *leaky.Check, now int64, changed changeFunc) leaky.Result {
 	s := span{table: t, check: c, now: ceilTick(now)}
 	s.locate()
 	var cells [maxLive]int64
@@ -24,7 +24,7 @@ func (t *Table) applyToSpan(action leaky.Action, c *leaky.Check, now int64, chan
 	case action == leaky.Reset:
 		s.refund(counts, leaky.MaxCost, changed)
 	case c.Rule.Bans():
-	case action == leaky.Charge && s.lacksRoom(counts):
+	case action == leaky.Charge && s.lacksCapacity(counts):
 		return unstored(s.balance(counts))
 	case action == leaky.Charge:
 		if movesEnd := c.Until > 0 && counts[0] > 0; movesEnd || c.Cost > 0 {
@@ -45,19 +45,19 @@ func (s *span) balance(counts []int64) leaky.Result {
 
 func (s *span) peek(counts []int64) leaky.Result {
 	res := s.result(counts, s.check.Cost)
-	if res.Allowed && s.lacksRoom(counts) {
+	if res.Allowed && s.lacksCapacity(counts) {
 		return s.table.room.peek(res)
 	}
 	return res
 }
 
-func (s *span) take(counts []int64, changed report) leaky.Result {
+func (s *span) take(counts []int64, changed changeFunc) leaky.Result {
 	c := s.check
 	res := s.result(counts, c.Cost)
 	if !res.Allowed || c.Cost == 0 {
 		return res
 	}
-	if s.lacksRoom(counts) {
+	if s.lacksCapacity(counts) {
 		_, taken := c.Rule.Take(0, s.now, c.Cost)
 		taken.Remaining = res.Remaining - c.Cost // earlier cells may have units
 		return s.table.room.turnAway(taken, res)
@@ -92,9 +92,9 @@ func (s *span) wait(age int, count int64) time.Duration {
 	return time.Duration(s.returns(int64(age), count) - s.now)
 }
 
-// lacksRoom reports whether the check needs a new cell, and gets none. A count with units gets further cells beyond its
+// lacksCapacity reports whether the check needs a new cell, and gets none. A count with units gets further cells beyond its
 // share, but not beyond the capacity if callers can invent its key.
-func (s *span) lacksRoom(counts []int64) bool {
+func (s *span) lacksCapacity(counts []int64) bool {
 	c, room := s.check, s.table.room
 	if counts[0] > 0 || c.Cost <= 0 || c.PeekOnly {
 		return false
@@ -106,7 +106,7 @@ func (s *span) lacksRoom(counts []int64) bool {
 }
 
 // spend adds the cost to the present cell.
-func (s *span) spend(counts []int64, changed report) {
+func (s *span) spend(counts []int64, changed changeFunc) {
 	c := s.check
 	switch {
 	case s.rolls():
@@ -122,7 +122,7 @@ func (s *span) spend(counts []int64, changed report) {
 }
 
 // refund takes units from the latest cells. An empty count of [leaky.Fixed] begins with its next request.
-func (s *span) refund(counts []int64, units int64, changed report) {
+func (s *span) refund(counts []int64, units int64, changed changeFunc) {
 	for age, n := range counts {
 		back := min(n, units)
 		if back == 0 {

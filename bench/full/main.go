@@ -46,7 +46,7 @@ func (n *node) take(rule leaky.Rule, key uint64) bool {
 }
 
 func (n *node) sweep() {
-	n.room.Estimates().Sweep(n.now)
+	n.room.Sketch().Sweep(n.now)
 	for _, table := range n.tables {
 		table.Sweep(n.now)
 	}
@@ -112,7 +112,7 @@ func (l limit) flood(in traffic) (h harm) {
 	if l.kind == leaky.Period {
 		windows = 1
 	}
-	n, rule := newNode(shard.Estimate), l.rule()
+	n, rule := newNode(shard.Approximate), l.rule()
 	for step := range windows * steps {
 		for range in.keys / steps {
 			key := rand.Uint64()
@@ -132,7 +132,7 @@ func (l limit) flood(in traffic) (h harm) {
 			}
 		}
 		if isMeasured {
-			h.inflated = max(h.inflated, n.room.EstimateErrors(n.now).Inflated)
+			h.inflated = max(h.inflated, n.room.SketchErrors(n.now).Inflated)
 		}
 		n.now += int64(l.window) / steps
 		n.sweep()
@@ -229,7 +229,7 @@ func costs(b *strings.Builder) {
 		{"full | with a count", capacity, false},
 		{"full | new", capacity, true},
 	} {
-		fmt.Fprintf(b, "| %s | %s | %s |\n", c.name, timeOf(shard.Admit, c.keys, c.isNew), timeOf(shard.Estimate, c.keys, c.isNew))
+		fmt.Fprintf(b, "| %s | %s | %s |\n", c.name, timeOf(shard.Admit, c.keys, c.isNew), timeOf(shard.Approximate, c.keys, c.isNew))
 	}
 }
 

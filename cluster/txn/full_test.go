@@ -32,7 +32,7 @@ func checkOfTwoHours(kind leaky.Kind, limit int64, key uint64) leaky.Check {
 
 func TestRefusedGroupLeavesNothingOnAFullNode(t *testing.T) {
 	for kind, action := range map[leaky.Kind]leaky.Action{leaky.Bucket: leaky.TakeAll, leaky.Slots: leaky.Take} {
-		store := fullStore(shard.Estimate)
+		store := fullStore(shard.Approximate)
 		group := []leaky.Check{checkOfTwoHours(kind, 1, 1), checkOfTwoHours(kind, 1, 1)}
 		if results := Apply(action, store, group, nil, store.Now); results[1].Allowed {
 			t.Fatalf("%s: the group has passed", kind)
@@ -79,11 +79,11 @@ func TestTakeIsTakenOnlyIfTheHolderHasCountedIt(t *testing.T) {
 		isUnreached   bool
 		want          bool
 	}{
-		{shard.Estimate, shard.Estimate, false, true},
-		{shard.Estimate, shard.Estimate, true, false},
-		{shard.Estimate, shard.Admit, false, false},
+		{shard.Approximate, shard.Approximate, false, true},
+		{shard.Approximate, shard.Approximate, true, false},
+		{shard.Approximate, shard.Admit, false, false},
 		{shard.Admit, shard.Admit, false, false},
-		{shard.Admit, shard.Estimate, false, true},
+		{shard.Admit, shard.Approximate, false, true},
 	} {
 		store := relayingStore{fullStore(tt.holder), func(_ Round, replies []Reply) { replies[0].Unreached = tt.isUnreached }}
 		txn := &Txn{Checks: []leaky.Check{checkOfTwoHours(leaky.Bucket, 5, 1)}}
@@ -97,7 +97,7 @@ func TestTakeIsTakenOnlyIfTheHolderHasCountedIt(t *testing.T) {
 func TestLoserOfARaceGetsItsEstimatedUnitBack(t *testing.T) {
 	first, second := checkOfTwoHours(leaky.Bucket, 1, 1), checkOfTwoHours(leaky.Bucket, 2, 2)
 	second.Partition = 1
-	table := fullStore(shard.Estimate)
+	table := fullStore(shard.Approximate)
 	store := relayingStore{table, func(round Round, _ []Reply) {
 		if round.Action == leaky.Peek { // other callers are quicker
 			Apply(leaky.Take, table, []leaky.Check{second, second}, nil, table.Now)

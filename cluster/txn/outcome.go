@@ -78,7 +78,7 @@ func (t *Txn) Taken() bool {
 	for i := range t.Outcomes {
 		o := &t.Outcomes[i]
 		hasNoUnits := t.Checks[i].Cost == 0 || o.ShadowRefused
-		lostNothing := o.NoRoom && hasNoUnits
+		lostNothing := o.NoCapacity && hasNoUnits
 		if !o.AtHolder() && !lostNothing {
 			return false
 		}
@@ -99,7 +99,7 @@ func (g *group) keep(reply *Reply, round *Round) {
 			if t.Checks[g.from+i].Penalty != nil {
 				o.withhold(round.Action)
 			}
-			if o.NoRoom {
+			if o.NoCapacity {
 				t.Degraded = true
 				o.Remedy = o.Remedy.If(!reply.Unreached) // a refund goes to the holder, but these units are on this node
 				round.withoutRoom(&t.Checks[g.from+i], o)
@@ -118,7 +118,7 @@ func (g *group) keep(reply *Reply, round *Round) {
 	}
 }
 
-// withoutRoom completes the outcome of a check whose result has the flag NoRoom. Only an estimate refuses with a wait.
+// withoutRoom completes the outcome of a check whose result has the flag NoCapacity. Only an estimate refuses with a wait.
 func (r *Round) withoutRoom(c *leaky.Check, o *Outcome) {
 	o.Cause = Full
 	refuses := !o.Allowed || o.ShadowRefused
@@ -128,7 +128,7 @@ func (r *Round) withoutRoom(c *leaky.Check, o *Outcome) {
 	case r.OnFull == shard.Admit:
 	case refuses && o.RetryAfter > 0: // even a bill can meet this, because a holder of release 0.22 takes no window for one
 		o.Cause = Estimated
-	case !refuses && !c.Bill:
+	case !refuses && !c.Billed:
 		o.Cause = Estimated
 	}
 }

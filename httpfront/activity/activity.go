@@ -91,8 +91,8 @@ func New(config Config) *Recorder {
 	}
 }
 
-// Record counts a decision. The caller is a hash, or 0 if there is none.
-func (r *Recorder) Record(caller uint64, allowed, degraded bool) {
+// ObserveTake counts a decision. The caller is a hash, or 0 if there is none.
+func (r *Recorder) ObserveTake(caller uint64, allowed, degraded bool) {
 	if degraded {
 		r.degraded.Add(1)
 	}
@@ -106,19 +106,19 @@ func (r *Recorder) Record(caller uint64, allowed, degraded bool) {
 	}
 }
 
-// Requests returns how many decisions [Recorder.Record] has counted since the start.
+// Requests returns how many decisions [Recorder.ObserveTake] has counted since the start.
 func (r *Recorder) Requests() (allowed, refused uint64) { return r.allowed.Load(), r.refused.Load() }
 
-// RecordCall counts the duration of a call.
-func (r *Recorder) RecordCall(took time.Duration) { r.Calls.Add(took) }
+// ObserveCall counts the duration of a call.
+func (r *Recorder) ObserveCall(took time.Duration) { r.Calls.Add(took) }
 
-// RecordParams counts a refusal by a bucket whose key has these params.
-func (r *Recorder) RecordParams(params string) {
+// ObserveParams counts a refusal by a bucket whose key has these params.
+func (r *Recorder) ObserveParams(params string) {
 	r.keys.add(maphash.String(r.seed, params), []byte(params))
 }
 
-// RecordUnlisted counts a request for a route that the policy does not list.
-func (r *Recorder) RecordUnlisted(route []byte) { r.unlisted.add(maphash.Bytes(r.seed, route), route) }
+// ObserveUnlisted counts a request for a route that the policy does not list.
+func (r *Recorder) ObserveUnlisted(route []byte) { r.unlisted.add(maphash.Bytes(r.seed, route), route) }
 
 // Update moves the counts since the last update to the history. They belong to the step
 // of the last update, because an update follows soon after each step begins. If the

@@ -32,7 +32,7 @@ func newNode(t *testing.T, name string) *node {
 // decide records decisions, the first of which are degraded.
 func (n *node) decide(allowed, refused, degraded int) {
 	for i := range allowed + refused {
-		n.Record(0, i < allowed, i < degraded)
+		n.ObserveTake(0, i < allowed, i < degraded)
 	}
 }
 
@@ -294,7 +294,7 @@ func TestCountsRefusalsOfCallers(t *testing.T) {
 			for i := range each {
 				for caller := uint64(1); caller <= callerWays; caller++ {
 					if i%int(caller) == 0 {
-						n.Record(caller*callerSets, false, false) // all of one set
+						n.ObserveTake(caller*callerSets, false, false) // all of one set
 					}
 				}
 			}
@@ -304,7 +304,7 @@ func TestCountsRefusalsOfCallers(t *testing.T) {
 		n.Update()
 	}
 	asking.Wait()
-	n.Record(0, false, false) // no caller
+	n.ObserveTake(0, false, false) // no caller
 	n.pass(1)
 	var want []Caller
 	for caller := uint64(1); caller <= callerWays; caller++ {
@@ -320,11 +320,11 @@ func TestFindsTopCallersInCrowd(t *testing.T) {
 	stranger := uint64(1 << 32)
 	for range rounds {
 		for busy := uint64(1); busy <= 3; busy++ {
-			n.Record(busy, false, false)
+			n.ObserveTake(busy, false, false)
 		}
 		for range 100 {
 			stranger += 0x9e3779b97f4a7c15 // any order, none twice
-			n.Record(stranger, false, false)
+			n.ObserveTake(stranger, false, false)
 		}
 	}
 	n.pass(1)

@@ -24,7 +24,7 @@ func BenchmarkRecord(b *testing.B) {
 			b.ReportAllocs()
 			b.RunParallel(func(pb *testing.PB) {
 				for i := cores.Add(1) << 32; pb.Next(); i++ {
-					r.Record(tt.caller(i), tt.allowed, false)
+					r.ObserveTake(tt.caller(i), tt.allowed, false)
 				}
 			})
 		})

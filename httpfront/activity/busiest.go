@@ -45,8 +45,8 @@ type sample struct {
 	networks, anonymous callers // networks counts all requests by network, and anonymous those without an account.
 }
 
-// RecordCaller counts a request for a route. It ignores the caller 0, and keeps the account only with showAccount.
-func (r *Recorder) RecordCaller(caller uint64, from *policy.Caller, showAccount bool) {
+// ObserveCaller counts a request for a route. It ignores the caller 0, and keeps the account only with showAccount.
+func (r *Recorder) ObserveCaller(caller uint64, from *policy.Caller, showAccount bool) {
 	if isSampled(r.draw.Add(1)-1) && caller != 0 {
 		r.addSample(caller, from, showAccount)
 	}

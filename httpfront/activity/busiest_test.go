@@ -32,8 +32,8 @@ func TestBusiestOutlastAMillionInventedCallers(t *testing.T) {
 	r, advance := stepper(Config{})
 	busy, invented := &policy.Caller{Account: "ann", IP: "2001:db8:1:2::3"}, &policy.Caller{Account: "x"}
 	for i := range uint64(1_000_000) {
-		r.RecordCaller(1, busy, false)
-		r.RecordCaller(2+i, invented, true)
+		r.ObserveCaller(1, busy, false)
+		r.ObserveCaller(2+i, invented, true)
 	}
 	advance(1)
 	top, s := busiestOf(r), r.own.at(r.current-1)
@@ -55,7 +55,7 @@ func TestPeersLearnAndForgetNamesAndDroppedTakes(t *testing.T) {
 	}
 	exchange(1)
 	for range sampleEvery {
-		a.RecordCaller(1, &policy.Caller{Account: "ann\xff"}, true)
+		a.ObserveCaller(1, &policy.Caller{Account: "ann\xff"}, true)
 	}
 	exchange(1)
 	same(t, "missing", fmt.Sprint(busiestOf(b, "a", "silent").Busiest.Missing), "[silent]")
@@ -95,13 +95,13 @@ func TestOnlyABusyCallerStandsOutFromACrowd(t *testing.T) {
 			}
 			r, advance := stepper(Config{})
 			for _, caller := range order {
-				r.RecordCaller(caller, from, false)
+				r.ObserveCaller(caller, from, false)
 			}
 			advance(1)
 			what := fmt.Sprintf("a crowd of %d, shuffled: %v", crowd, isShuffled)
 			same(t, what, fmt.Sprint(busiestOf(r).Busiest.Callers), "[]")
 			for range 2048 {
-				r.RecordCaller(1, from, false)
+				r.ObserveCaller(1, from, false)
 			}
 			advance(1)
 			var listed []string

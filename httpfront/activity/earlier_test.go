@@ -40,7 +40,7 @@ func TestALongHistoryComesBackInParts(t *testing.T) {
 	a, b := newNode(t, "a"), newNode(t, "b")
 	for range Steps {
 		for i := range perStep {
-			a.RecordParams(fmt.Sprintf("org=%0200d", i))
+			a.ObserveParams(fmt.Sprintf("org=%0200d", i))
 		}
 		a.decide(0, 1, 0)
 		a.refuse(1)

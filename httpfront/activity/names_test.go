@@ -11,9 +11,9 @@ func TestKnownNamesAllocateNothingAndOutlastAFlood(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	r := New(Config{Now: func() time.Time { return now }, Refused: func() map[string]uint64 { return nil }})
 	route, params := []byte("GET /users/*"), "org="+strings.Repeat("a", 100)
-	same(t, "allocations", testing.AllocsPerRun(999, func() { r.RecordUnlisted(route); r.RecordParams(params) }), 0.0)
+	same(t, "allocations", testing.AllocsPerRun(999, func() { r.ObserveUnlisted(route); r.ObserveParams(params) }), 0.0)
 	for i := range 5000 {
-		r.RecordUnlisted([]byte(strconv.Itoa(i)))
+		r.ObserveUnlisted([]byte(strconv.Itoa(i)))
 	}
 	now = now.Add(Step)
 	r.Update()

@@ -12,8 +12,8 @@ type Skip struct {
 	Requests uint64 `json:"requests"`
 }
 
-// RecordShadow counts a refusal that shadow mode has left out. The caller may be 0, and the params empty.
-func (r *Recorder) RecordShadow(caller uint64, params string) {
+// ObserveShadow counts a refusal that shadow mode has left out. The caller may be 0, and the params empty.
+func (r *Recorder) ObserveShadow(caller uint64, params string) {
 	if caller != 0 {
 		r.shadowCallers.add(caller, nil)
 	}
@@ -22,8 +22,8 @@ func (r *Recorder) RecordShadow(caller uint64, params string) {
 	}
 }
 
-// RecordSkip counts a request that lacks a field for a bucket in shadow mode.
-func (r *Recorder) RecordSkip(bucket, needs string) {
+// ObserveSkip counts a request that lacks a field for a bucket in shadow mode.
+func (r *Recorder) ObserveSkip(bucket, needs string) {
 	name := needs + " " + bucket
 	r.skipped.add(maphash.String(r.seed, name), []byte(name))
 }

@@ -8,7 +8,7 @@ import (
 // Book is what one node knows about the calendars of buckets. Nodes exchange their books, and each
 // counts by the merged histories, whatever its own policy says. So all of them count a period under
 // one name. A book is immutable.
-type Book map[Key]Record
+type Book map[Key]Entry
 
 // Key identifies a [Record]. Periods of another length have other counters, so they have another history.
 type Key struct {
@@ -16,14 +16,14 @@ type Key struct {
 	Length time.Duration
 }
 
-// Record is the entry of a bucket in a [Book].
-type Record struct {
+// Entry is the entry of a bucket in a [Book].
+type Entry struct {
 	Own     Period // Own is the calendar in the node's policy. It is zero if that policy lacks the bucket.
 	History History
 }
 
 // Overruled reports whether the node counts by another calendar than that of its policy.
-func (r Record) Overruled() bool { return !r.Own.IsZero() && r.Own != r.History.Last().Period }
+func (e Entry) Overruled() bool { return !e.Own.IsZero() && e.Own != e.History.Last().Period }
 
 // maxAhead is how far in the future a change of another node may be. A change by a wrong clock would
 // otherwise postpone all later ones.
@@ -32,8 +32,8 @@ const maxAhead = time.Hour
 // Merge returns the book with the histories of another node.
 func (b Book) Merge(other Book, now time.Time) Book {
 	own := make(map[Key]Period)
-	for key, r := range b {
-		own[key] = r.Own
+	for key, e := range b {
+		own[key] = e.Own
 	}
 	return b.merge(own, []Book{other}, now)
 }
@@ -42,16 +42,16 @@ func (b Book) Merge(other Book, now time.Time) Book {
 // counters for others, and a bucket may return.
 func (b Book) merge(own map[Key]Period, others []Book, now time.Time) Book {
 	merged := make(Book)
-	for key, r := range b {
-		merged[key] = Record{own[key], r.History}
+	for key, e := range b {
+		merged[key] = Entry{own[key], e.History}
 	}
 	for _, other := range others {
-		for key, r := range other {
-			merged[key] = Record{own[key], merged[key].History.merge(r.History.until(now.Add(maxAhead)))}
+		for key, e := range other {
+			merged[key] = Entry{own[key], merged[key].History.merge(e.History.until(now.Add(maxAhead)))}
 		}
 	}
-	for key, r := range merged {
-		if r.Own.IsZero() && r.History.isPast(now) {
+	for key, e := range merged {
+		if e.Own.IsZero() && e.History.isPast(now) {
 			delete(merged, key)
 		}
 	}
@@ -81,7 +81,7 @@ func (b Book) Adopt(own map[Key]Period, others []Book, complete bool, now time.T
 		if edits || complete && isAbandoned(key, h, others, now) {
 			h = h.with(period, now)
 		}
-		adopted[key] = Record{period, h}
+		adopted[key] = Entry{period, h}
 	}
 	return adopted
 }
@@ -90,7 +90,7 @@ func (b Book) Adopt(own map[Key]Period, others []Book, complete bool, now time.T
 // the last change proves nothing, because its node may have made that change since.
 func isAbandoned(key Key, h History, others []Book, now time.Time) bool {
 	return !slices.ContainsFunc(others, func(other Book) bool {
-		r := other[key]
-		return r.Own == h.Last().Period || r.History.Last() != h.Last() && !h.isPast(now)
+		e := other[key]
+		return e.Own == h.Last().Period || e.History.Last() != h.Last() && !h.isPast(now)
 	})
 }

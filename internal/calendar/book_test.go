@@ -93,7 +93,7 @@ func TestBooksConverge(t *testing.T) {
 const encoded = `[{"bucket":"d","history":[{"since":5,"period":"1d UTC"}]},{"bucket":"m","own":"month Europe/Berlin 15",` +
 	`"history":[{"since":1,"period":"month UTC 1"},{"since":2,"period":"month Europe/Berlin 15"}]}]`
 
-func TestDecodeBookLeavesOutInvalidRecords(t *testing.T) {
+func TestDecodeBookLeavesOutInvalidEntries(t *testing.T) {
 	if got := must(DecodeBook(encoded)).Encode(); got != encoded {
 		t.Errorf("got %s", got)
 	}
@@ -115,7 +115,7 @@ func FuzzDecodeBook(f *testing.F) {
 	f.Add(encoded)
 	f.Fuzz(func(t *testing.T, text string) {
 		b, _ := DecodeBook(text)
-		equal := func(x, y Record) bool { return x.Own == y.Own && slices.Equal(x.History, y.History) }
+		equal := func(x, y Entry) bool { return x.Own == y.Own && slices.Equal(x.History, y.History) }
 		if again := must(DecodeBook(b.Encode())); !maps.EqualFunc(b, again, equal) {
 			t.Fatalf("%s became %s", b.Encode(), again.Encode())
 		}

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// encodedRecord is a record in snapshots and in messages to other nodes. Readers ignore unknown members.
-type encodedRecord struct {
+// encodedEntry is a record in snapshots and in messages to other nodes. Readers ignore unknown members.
+type encodedEntry struct {
 	Bucket  string          `json:"bucket"`
 	Own     string          `json:"own,omitempty"`
 	History []encodedChange `json:"history"`
@@ -25,51 +25,51 @@ const maxSince = 1 << 62
 
 // Encode returns the book as JSON. Equal books have equal texts.
 func (b Book) Encode() string {
-	records := make([]encodedRecord, 0, len(b))
-	for key, r := range b {
-		e := encodedRecord{Bucket: key.Bucket, Own: r.Own.text(), key: key}
-		for _, c := range r.History {
+	entries := make([]encodedEntry, 0, len(b))
+	for key, entry := range b {
+		e := encodedEntry{Bucket: key.Bucket, Own: entry.Own.text(), key: key}
+		for _, c := range entry.History {
 			e.History = append(e.History, encodedChange{c.Since, c.Period.text()})
 		}
-		records = append(records, e)
+		entries = append(entries, e)
 	}
-	slices.SortFunc(records, func(a, b encodedRecord) int {
+	slices.SortFunc(entries, func(a, b encodedEntry) int {
 		return cmp.Or(cmp.Compare(a.Bucket, b.Bucket), cmp.Compare(a.key.Length, b.key.Length))
 	})
-	text, _ := json.Marshal(records) // these types cannot fail
+	text, _ := json.Marshal(entries) // these types cannot fail
 	return string(text)
 }
 
 // DecodeBook reads the result of [Book.Encode]. It leaves out invalid records, such as those with a zone
 // that this machine does not know.
 func DecodeBook(text string) (Book, error) {
-	var records []encodedRecord
-	if err := json.Unmarshal([]byte(text), &records); err != nil {
+	var entries []encodedEntry
+	if err := json.Unmarshal([]byte(text), &entries); err != nil {
 		return nil, err
 	}
 	b := make(Book)
-	for _, e := range records {
-		if r, ok := e.decode(); ok {
-			b[Key{e.Bucket, r.History[0].Period.length}] = r
+	for _, e := range entries {
+		if entry, ok := e.decode(); ok {
+			b[Key{e.Bucket, entry.History[0].Period.length}] = entry
 		}
 	}
 	return b, nil
 }
 
-func (e encodedRecord) decode() (r Record, ok bool) {
+func (e encodedEntry) decode() (entry Entry, ok bool) {
 	if len(e.History) == 0 || len(e.History) > maxHistory {
-		return r, false
+		return entry, false
 	}
 	length := parseText(e.History[0].Period).length
 	for _, c := range e.History {
 		p := parseText(c.Period)
 		if p.IsZero() || p.length != length || c.Since < 0 || c.Since > maxSince {
-			return r, false
+			return entry, false
 		}
-		r.History = append(r.History, Change{c.Since, p})
+		entry.History = append(entry.History, Change{c.Since, p})
 	}
-	r.Own, r.History = parseText(e.Own), r.History.merge(nil)
-	return r, e.Own == "" || r.Own.length == length
+	entry.Own, entry.History = parseText(e.Own), entry.History.merge(nil)
+	return entry, e.Own == "" || entry.Own.length == length
 }
 
 // text returns the arguments of [Parse] with spaces between them, or "" for the zero period.

@@ -34,7 +34,7 @@ func (h History) Finder(own Period) *Finder {
 }
 
 // Period returns the name and the end of the period that contains an instant. The billing day is 1 to 31, or 0 for none.
-func (f *Finder) Period(at time.Time, billingDay int) (name, end time.Time) {
+func (f *Finder) Period(at time.Time, billingDay int) (label, end time.Time) {
 	if f.timeline != nil {
 		return f.timeline.Period(at, billingDay)
 	}
@@ -51,18 +51,18 @@ func (f *Finder) Period(at time.Time, billingDay int) (name, end time.Time) {
 func (f *Finder) Edited() bool { return f.timeline != nil }
 
 // NearEdit reports whether a name is within a distance of that of a period which was running during an edit.
-func (f *Finder) NearEdit(name time.Time, within time.Duration) bool {
+func (f *Finder) NearEdit(label time.Time, within time.Duration) bool {
 	if f.timeline == nil {
 		return false
 	}
 	edited := f.timeline.edited
-	i, _ := slices.BinarySearchFunc(edited, name.Add(-within), time.Time.Compare)
-	return i < len(edited) && !edited[i].After(name.Add(within))
+	i, _ := slices.BinarySearchFunc(edited, label.Add(-within), time.Time.Compare)
+	return i < len(edited) && !edited[i].After(label.Add(within))
 }
 
 // PeriodIn is [Finder.Period] for a customer with a zone of its own, which edits of the bucket do not concern.
 // An empty or unknown zone is none.
-func (f *Finder) PeriodIn(at time.Time, billingDay int, zone string) (name, end time.Time) {
+func (f *Finder) PeriodIn(at time.Time, billingDay int, zone string) (label, end time.Time) {
 	if zone == "" {
 		return f.Period(at, billingDay)
 	}

@@ -15,9 +15,9 @@ type Timeline struct {
 
 // era is the time from one change of a [History] to the next.
 type era struct {
-	since     time.Time
-	period    Period
-	name, end time.Time // name and end describe the period that was running at the change. They are zero in the first era.
+	since      time.Time
+	period     Period
+	label, end time.Time // label and end describe the period that was running at the change. They are zero in the first era.
 }
 
 // Timeline returns the timeline of a history that is not empty.
@@ -28,9 +28,9 @@ func (h History) Timeline() *Timeline {
 		for _, c := range h {
 			e := era{since: time.Unix(0, c.Since), period: c.Period.Billed(day)}
 			if len(eras) > 0 {
-				e.name, _ = locate(eras, e.since)
+				e.label, _ = locate(eras, e.since)
 				e.end = e.period.End(e.since)
-				t.edited = append(t.edited, e.name)
+				t.edited = append(t.edited, e.label)
 			}
 			eras = append(eras, e)
 		}
@@ -42,33 +42,33 @@ func (h History) Timeline() *Timeline {
 
 // Period returns the name and the end of the period that contains an instant. The billing day is 1 to 31,
 // or 0 for none.
-func (t *Timeline) Period(at time.Time, billingDay int) (name, end time.Time) {
+func (t *Timeline) Period(at time.Time, billingDay int) (label, end time.Time) {
 	eras := t.byDay[billingDay]
 	n := len(eras)
 	for n > 1 && at.Before(eras[n-1].since) {
 		n--
 	}
-	name, end = locate(eras[:n], at)
+	label, end = locate(eras[:n], at)
 	for ; n < len(eras) && eras[n].since.Before(end); n++ {
 		end = eras[n].end
 	}
-	return name, end
+	return label, end
 }
 
 // locate returns the name and the end of the period of an instant in the last era.
-func locate(eras []era, at time.Time) (name, end time.Time) {
+func locate(eras []era, at time.Time) (label, end time.Time) {
 	last := &eras[len(eras)-1]
 	if at.Before(last.end) {
-		return last.name, last.end
+		return last.label, last.end
 	}
 	end = last.period.End(at)
 	// A period that was cut short may have this end as its name, and its counters may still exist.
 	// No calendar that can be edited ends a period a few seconds after another one.
-	name = end
-	for slices.ContainsFunc(eras, func(e era) bool { return e.name.Equal(name) }) {
-		name = name.Add(time.Second)
+	label = end
+	for slices.ContainsFunc(eras, func(e era) bool { return e.label.Equal(label) }) {
+		label = label.Add(time.Second)
 	}
-	return name, end
+	return label, end
 }
 
 // agrees reports whether both timelines name the periods of an instant alike, and also the next ones.
@@ -76,8 +76,8 @@ func (t *Timeline) agrees(other *Timeline, at time.Time) bool {
 	for day := range t.byDay {
 		at := at
 		for range 2 {
-			name, end := t.Period(at, day)
-			if otherName, _ := other.Period(at, day); !name.Equal(otherName) {
+			label, end := t.Period(at, day)
+			if otherLabel, _ := other.Period(at, day); !label.Equal(otherLabel) {
 				return false
 			}
 			at = end

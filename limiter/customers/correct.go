@@ -64,7 +64,7 @@ func (sv *Service) Correct(ctx context.Context, c Correction, origin history.Ori
 		return Corrected{}, history.ErrNoCustomer
 	}
 	reader := paced(sv.engine.NewReader(ctx))
-	b, ends, err := c.check(reader.Policy.Policy)
+	b, ends, err := c.validate(reader.Policy.Policy)
 	if err != nil {
 		return Corrected{}, err
 	}
@@ -131,8 +131,8 @@ func (c *Correction) Subjects() []Subject {
 	return policy.SubjectsOf(key)
 }
 
-// check returns the bucket of a valid correction, and the end of its period if the bucket has one.
-func (c *Correction) check(p *policy.Policy) (b *policy.Bucket, ends time.Time, err error) {
+// validate returns the bucket of a valid correction, and the end of its period if the bucket has one.
+func (c *Correction) validate(p *policy.Policy) (b *policy.Bucket, ends time.Time, err error) {
 	if err := p.CheckAvailable(c.Bucket); err != nil {
 		return nil, ends, err
 	}
@@ -198,7 +198,7 @@ func (sv *Service) findCount(reader *engine.Reader, c *Correction, b *policy.Buc
 		return found, nil
 	}
 	for _, s := range q.Subjects { // the count was planned from these values, and a shortened one leads to another count
-		if err := sv.checkName(s); err != nil {
+		if err := sv.validateSubject(s); err != nil {
 			return nil, fieldError("key", "%s", err.Detail)
 		}
 	}
@@ -216,11 +216,11 @@ func (sv *Service) apply(ctx context.Context, action leaky.Action, checks ...lea
 
 // inAllWindows returns a check, and those of the same count in the windows of other plans.
 func inAllWindows(check leaky.Check) []leaky.Check {
-	if check.Elsewhere == nil {
+	if check.OtherWindows == nil {
 		return []leaky.Check{check}
 	}
-	others := *check.Elsewhere
-	check.Elsewhere = nil
+	others := *check.OtherWindows
+	check.OtherWindows = nil
 	return append([]leaky.Check{check}, others...)
 }
 

@@ -56,7 +56,7 @@ type examiner struct {
 
 // Standings returns the limits that [Service.Examine] finds in buckets. Each subject must be in the key of a bucket.
 func (sv *Service) Standings(ctx context.Context, subjects []Subject) ([]Standing, error) {
-	if err := checkSubjects(preview.BucketsOf(sv.engine.Policy()), subjects, "bucket"); err != nil {
+	if err := requireCountedBy(preview.BucketsOf(sv.engine.Policy()), subjects, "bucket"); err != nil {
 		return nil, err
 	}
 	found, err := sv.Examine(ctx, Question{Subjects: subjects})
@@ -68,7 +68,7 @@ func (sv *Service) Standings(ctx context.Context, subjects []Subject) ([]Standin
 func (sv *Service) Examine(ctx context.Context, q Question) (Findings, error) {
 	isIgnored := func(s Subject) bool {
 		isUnused := s.Param != "" && !sv.engine.Policy().CountsBy(s.Param)
-		return isUnused || checkKey(s, "") != nil
+		return isUnused || validateKey(s, "") != nil
 	}
 	r := &examiner{Question: q, Reader: paced(sv.engine.NewReader(ctx)), engine: sv.engine}
 	r.WithPenalties = true

@@ -56,7 +56,7 @@ func (sv *Service) SetOverrides(ctx context.Context, by string, list ...Override
 	author.By = by
 	batch, set, err := sv.prepareOverrides(ctx, author, list)
 	if err == nil {
-		err = sv.checkStorage(ctx, list)
+		err = sv.requireStorage(ctx, list)
 	}
 	if err != nil {
 		return OverridesSet{}, err
@@ -85,7 +85,7 @@ func (sv *Service) CheckOverrides(ctx context.Context, list ...Override) (Overri
 	}
 	batch, set, err := sv.prepareOverrides(ctx, history.Origin{}, list)
 	if err == nil {
-		err = sv.checkStorage(ctx, list)
+		err = sv.requireStorage(ctx, list)
 	}
 	if err == nil {
 		err = explainFull(sv.engine.Cluster.Records().Check(batch))
@@ -96,8 +96,8 @@ func (sv *Service) CheckOverrides(ctx context.Context, list ...Override) (Overri
 	return set, nil
 }
 
-// checkStorage refuses overrides that a stop would lose. It never refuses a block, which an operator needs at once.
-func (sv *Service) checkStorage(ctx context.Context, list []Override) error {
+// requireStorage refuses overrides that a stop would lose. It never refuses a block, which an operator needs at once.
+func (sv *Service) requireStorage(ctx context.Context, list []Override) error {
 	hasTerms := slices.ContainsFunc(list, func(o Override) bool { return !o.Blocked })
 	if hasTerms && sv.engine.Cluster.LacksStorage(ctx) {
 		return ErrNoStorage
@@ -119,7 +119,7 @@ func explainFull(err error) error {
 
 // RemoveOverride removes an override on all nodes, even one that this node does not know of yet.
 func (sv *Service) RemoveOverride(ctx context.Context, by string, s Subject, name string) (wasSet bool, _ cluster.Written, _ error) {
-	if err := checkKey(s, name); err != nil {
+	if err := validateKey(s, name); err != nil {
 		return false, cluster.Written{}, err
 	}
 	wasSet = sv.findOverride(s, name) != nil

@@ -13,11 +13,11 @@ import (
 	"weir/policy"
 )
 
-// OverrideChecker returns a function that checks an override without a node, and accepts an end in the past.
-func OverrideChecker(p *policy.Policy) func(*Override) (inert []*policy.FieldError, _ error) {
+// OverrideValidator returns a function that checks an override without a node, and accepts an end in the past.
+func OverrideValidator(p *policy.Policy) func(*Override) (inert []*policy.FieldError, _ error) {
 	inertParts := InertParts(p)
 	return func(o *Override) ([]*policy.FieldError, error) {
-		if err := checkOverride(o, time.Unix(0, 0)); err != nil {
+		if err := validateOverride(o, time.Unix(0, 0)); err != nil {
 			return nil, err
 		}
 		return inertParts(o), nil
@@ -103,7 +103,7 @@ func (all scopes) isBypassFlag(flag string) bool {
 
 // inertAmounts returns an error for each of the override's limits and extras that its bucket cannot have.
 func (all scopes) inertAmounts(s *scope, o *Override) (errs []*policy.FieldError) {
-	check := func(field string, amounts map[string]int64) {
+	validate := func(field string, amounts map[string]int64) {
 		first := len(errs)
 		for name, amount := range amounts {
 			if detail := all.whyAmountIsInert(s, o.Subject, name, amount); detail != "" {
@@ -112,8 +112,8 @@ func (all scopes) inertAmounts(s *scope, o *Override) (errs []*policy.FieldError
 		}
 		slices.SortFunc(errs[first:], func(a, b *policy.FieldError) int { return strings.Compare(a.Field, b.Field) })
 	}
-	check("limits", o.Limits)
-	check("extra", o.Extra)
+	validate("limits", o.Limits)
+	validate("extra", o.Extra)
 	return errs
 }
 

@@ -2,9 +2,9 @@ package customers
 
 import "weir/internal/records/override"
 
-// CheckUnnamed returns a *[policy.FieldError] if an override without a name would take something away from the one that it
+// ValidateUnnamed returns a *[policy.FieldError] if an override without a name would take something away from the one that it
 // replaces. Whoever leaves out the name most likely means to add to the customer's plan.
-func (sv *Service) CheckUnnamed(next *Override) error {
+func (sv *Service) ValidateUnnamed(next *Override) error {
 	if next.Name != "" {
 		return nil
 	}

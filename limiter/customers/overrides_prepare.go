@@ -16,12 +16,12 @@ import (
 // prepareOverrides checks a list, and returns its records.
 func (sv *Service) prepareOverrides(ctx context.Context, author history.Origin, list []Override) ([]records.Record, OverridesSet, error) {
 	p := preparation{
-		index:      &sv.engine.Overrides,
-		now:        sv.engine.Now(),
-		inertParts: InertParts(sv.engine.Policy()),
-		checkName:  sv.checkName,
-		subjects:   make(map[Subject]subjectState, len(list)),
-		keys:       make(map[string]bool, len(list)),
+		index:           &sv.engine.Overrides,
+		now:             sv.engine.Now(),
+		inertParts:      InertParts(sv.engine.Policy()),
+		validateSubject: sv.validateSubject,
+		subjects:        make(map[Subject]subjectState, len(list)),
+		keys:            make(map[string]bool, len(list)),
 	}
 	p.set.Capacity = max(0, records.MaxRecords-sv.engine.Cluster.Records().Size(records.Overrides).Records)
 	batch := make([]records.Record, 0, len(list))
@@ -45,10 +45,10 @@ func (sv *Service) prepareOverrides(ctx context.Context, author history.Origin, 
 
 // preparation turns the overrides of one list into records.
 type preparation struct {
-	index      *override.Index // index has the stored overrides.
-	now        time.Time
-	inertParts func(*Override) []*policy.FieldError
-	checkName  func(Subject) *policy.FieldError
+	index           *override.Index // index has the stored overrides.
+	now             time.Time
+	inertParts      func(*Override) []*policy.FieldError
+	validateSubject func(Subject) *policy.FieldError
 
 	rest []Override // rest has the overrides of the list that follow the one that is being added.
 
@@ -125,7 +125,7 @@ func (s *subjectState) next(now time.Time) time.Time {
 
 // add checks the next override of the list, and returns its record.
 func (p *preparation) add(o Override) (r records.Record, _ *policy.FieldError) {
-	if err := checkOverride(&o, p.now); err != nil {
+	if err := validateOverride(&o, p.now); err != nil {
 		return r, err
 	}
 	stored := p.index.Terms(o.Subject, p.now.UnixNano()).Overrides()
@@ -150,7 +150,7 @@ func (p *preparation) add(o Override) (r records.Record, _ *policy.FieldError) {
 		o.At = stored[at].At // overrides are ordered by it
 		p.set.Changed++
 	default:
-		if err := p.checkName(o.Subject); err != nil {
+		if err := p.validateSubject(o.Subject); err != nil {
 			return r, err
 		}
 		if inertParts := p.inertParts(&o); len(inertParts) > 0 {

@@ -12,7 +12,7 @@ import (
 func TestOnlyBlocksMayExceedTheBoundOfOverrides(t *testing.T) {
 	p := preparation{
 		index: new(override.Index), now: noon, inertParts: func(*Override) []*policy.FieldError { return nil },
-		subjects: map[Subject]subjectState{}, keys: map[string]bool{}, checkName: func(Subject) *policy.FieldError { return nil },
+		subjects: map[Subject]subjectState{}, keys: map[string]bool{}, validateSubject: func(Subject) *policy.FieldError { return nil },
 	}
 	acme := Subject{Param: "org", Value: "acme"}
 	for _, o := range []Override{{Subject: acme, Name: BlockName, Blocked: true, Until: noon.Add(time.Hour)}, {Subject: acme, Flags: []string{"PRO"}}} {

@@ -32,7 +32,7 @@ type refusalLog struct {
 
 const (
 	logPages    = 1024
-	pageRecords = 16
+	pageEntries = 16
 	remembered  = 10 * time.Minute // after the latest refusal
 	maxListed   = 100              // refusals in one answer
 	maxValues   = 8                // by which a record can be found
@@ -44,8 +44,8 @@ const (
 // many refusals of known callers.
 type logPage struct {
 	mu      sync.Mutex // mu protects tallies and records.
-	tallies []repeats
-	records []record // records[i] is the record whose refusals tallies[i] counts. Both are zero once they are erased.
+	counts  []repeats
+	entries []logEntry // entries[i] is the record whose refusals tallies[i] counts. Both are zero once they are erased.
 }
 
 // repeats identifies a record and counts its refusals.
@@ -55,8 +55,8 @@ type repeats struct {
 	last  int64 // last is the time of the latest refusal, in Unix nanoseconds of the engine's Now.
 }
 
-// record is an entry of the log. It describes the refusals that have the same id in [repeats].
-type record struct {
+// logEntry is an entry of the log. It describes the refusals that have the same id in [repeats].
+type logEntry struct {
 	Refusal
 	caller  uint64 // caller is the hash of the caller. It is 0 if the request had no valid caller.
 	owner   uint64 // owner is the hash of the account, whatever the credential is. Without an account it is that of the caller.
@@ -83,7 +83,7 @@ func (l *refusalLog) add(r *Refused, at time.Time, rules *policy.Policy, keys po
 	}
 	subject := r.Caller
 	if r.Check != nil {
-		subject = cmp.Or(subject, bucketOf(r.Check)>>1)
+		subject = cmp.Or(subject, countID(r.Check)>>1)
 	}
 	if subject == 0 {
 		return "" // no operator could ask for it
@@ -94,7 +94,7 @@ func (l *refusalLog) add(r *Refused, at time.Time, rules *policy.Policy, keys po
 	}
 	id := subject
 	if len(r.Values) > 0 {
-		id += bucketOf(r.Check)
+		id += countID(r.Check)
 	}
 	for _, text := range [...]string{string(r.Reason), r.Bucket, r.Route, clientip.Canonical(r.From.IP)} {
 		id = id*0x9e3779b97f4a7c15 ^ maphash.String(l.seed, text)
@@ -109,36 +109,36 @@ func (l *refusalLog) add(r *Refused, at time.Time, rules *policy.Policy, keys po
 	p := &half[subject%logPages]
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	i := slices.IndexFunc(p.tallies, func(t repeats) bool { return t.id == id })
-	if i < 0 || now-p.tallies[i].last >= int64(remembered) {
+	i := slices.IndexFunc(p.counts, func(t repeats) bool { return t.id == id })
+	if i < 0 || now-p.counts[i].last >= int64(remembered) {
 		i = p.begin(i, id)
-		p.records[i] = r.record(at, rules, keys)
+		p.entries[i] = r.newEntry(at, rules, keys)
 	}
-	if known := &p.records[i]; known.isOfOtherCount(r.Check) {
-		*known = r.record(known.First, rules, keys) // an edit may have changed the parts of the key
+	if known := &p.entries[i]; known.isOfOtherCount(r.Check) {
+		*known = r.newEntry(known.First, rules, keys) // an edit may have changed the parts of the key
 	}
-	t := &p.tallies[i]
+	t := &p.counts[i]
 	t.count++
 	t.last = now
-	p.records[i].blockedBy = r.blockedBy
+	p.entries[i].blockedBy = r.blockedBy
 	if r.Check != nil {
-		p.records[i].bucket = r.OfPolicy
-		p.records[i].check = *r.Check
-		p.records[i].chosen = r.Chosen
-		p.records[i].ownLimit = r.OwnLimit
+		p.entries[i].bucket = r.OfPolicy
+		p.entries[i].check = *r.Check
+		p.entries[i].chosen = r.Chosen
+		p.entries[i].ownLimit = r.OwnLimit
 	}
-	return p.records[i].Params
+	return p.entries[i].Params
 }
 
 // isOfOtherCount reports whether the record is about another count of a policy's bucket than a check, which may be nil.
-func (r *record) isOfOtherCount(c *leaky.Check) bool {
-	return c != nil && r.bucket != nil && bucketOf(c) != bucketOf(&r.check)
+func (r *logEntry) isOfOtherCount(c *leaky.Check) bool {
+	return c != nil && r.bucket != nil && countID(c) != countID(&r.check)
 }
 
-// bucketOf returns the fingerprint of a check. If its periods are so short that [leaky.Rule.Brief] is true, all of them get
+// countID returns the fingerprint of a check. If its periods are so short that [leaky.Rule.IsSubMinutePeriod] is true, all of them get
 // the same one. One busy key would otherwise fill the log with a record for each second.
-func bucketOf(c *leaky.Check) uint64 {
-	if c.Rule.Brief() {
+func countID(c *leaky.Check) uint64 {
+	if c.Rule.IsSubMinutePeriod() {
 		return cmp.Or(c.Zoned.Fingerprint, c.Fingerprint)
 	}
 	return c.Fingerprint
@@ -148,19 +148,19 @@ func bucketOf(c *leaky.Check) uint64 {
 func (p *logPage) begin(i int, id uint64) int {
 	switch {
 	case i >= 0:
-	case len(p.tallies) < pageRecords:
-		i = len(p.tallies)
-		p.tallies = append(p.tallies, repeats{})
-		p.records = append(p.records, record{})
+	case len(p.counts) < pageEntries:
+		i = len(p.counts)
+		p.counts = append(p.counts, repeats{})
+		p.entries = append(p.entries, logEntry{})
 	default:
 		i = 0
-		for n := range p.tallies {
-			if p.tallies[n].last < p.tallies[i].last {
+		for n := range p.counts {
+			if p.counts[n].last < p.counts[i].last {
 				i = n
 			}
 		}
 	}
-	p.tallies[i] = repeats{id: id}
+	p.counts[i] = repeats{id: id}
 	return i
 }
 
@@ -179,9 +179,9 @@ func (l *refusalLog) pages() iter.Seq[*logPage] {
 func (l *refusalLog) erase(now time.Time) {
 	for p := range l.pages() {
 		p.mu.Lock()
-		for i := range p.tallies {
-			if now.UnixNano()-p.tallies[i].last >= int64(remembered) {
-				p.tallies[i], p.records[i] = repeats{}, record{}
+		for i := range p.counts {
+			if now.UnixNano()-p.counts[i].last >= int64(remembered) {
+				p.counts[i], p.entries[i] = repeats{}, logEntry{}
 			}
 		}
 		p.mu.Unlock()
@@ -189,11 +189,11 @@ func (l *refusalLog) erase(now time.Time) {
 }
 
 // of returns the records of a caller, an owner, an address or a network, the latest first.
-func (l *refusalLog) of(hash uint64, now time.Time) []record {
-	return l.latest(now, func(r *record) bool { return r.isOf(hash) })
+func (l *refusalLog) of(hash uint64, now time.Time) []logEntry {
+	return l.latest(now, func(r *logEntry) bool { return r.isOf(hash) })
 }
 
-func (r *record) isOf(hash uint64) bool {
+func (r *logEntry) isOf(hash uint64) bool {
 	isInNetwork := r.Credential == "" && r.wider == hash
 	return r.owner == hash || r.caller == hash || r.address == hash || isInNetwork
 }
@@ -203,24 +203,24 @@ func (l *refusalLog) accountOf(caller uint64) string {
 	p := &l.accounts[caller%logPages]
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for i := range p.records {
-		if p.records[i].caller == caller {
-			return p.records[i].Account
+	for i := range p.entries {
+		if p.entries[i].caller == caller {
+			return p.entries[i].Account
 		}
 	}
 	return ""
 }
 
-// refusedName has the Account and the Params of a record.
-type refusedName struct{ account, params string }
+// refusedCustomer has the Account and the Params of a record.
+type refusedCustomer struct{ account, params string }
 
-// names returns what the records say about customers in clear text.
-func (l *refusalLog) names(now time.Time) (all []refusedName) {
+// customers returns what the records say about customers in clear text.
+func (l *refusalLog) customers(now time.Time) (all []refusedCustomer) {
 	for p := range l.pages() {
 		p.mu.Lock()
-		for i, t := range p.tallies {
-			name := refusedName{p.records[i].Account, p.records[i].Params}
-			if now.UnixNano()-t.last < int64(remembered) && name != (refusedName{}) {
+		for i, t := range p.counts {
+			name := refusedCustomer{p.entries[i].Account, p.entries[i].Params}
+			if now.UnixNano()-t.last < int64(remembered) && name != (refusedCustomer{}) {
 				all = append(all, name)
 			}
 		}
@@ -230,16 +230,16 @@ func (l *refusalLog) names(now time.Time) (all []refusedName) {
 }
 
 // latest returns the records that match, the latest first.
-func (l *refusalLog) latest(now time.Time, match func(*record) bool) []record {
-	order := func(a, b record) int { return cmp.Or(b.Last.Compare(a.Last), cmp.Compare(a.Bucket, b.Bucket), -1) }
-	var found []record
+func (l *refusalLog) latest(now time.Time, match func(*logEntry) bool) []logEntry {
+	order := func(a, b logEntry) int { return cmp.Or(b.Last.Compare(a.Last), cmp.Compare(a.Bucket, b.Bucket), -1) }
+	var found []logEntry
 	for p := range l.pages() {
 		p.mu.Lock()
-		for i, t := range p.tallies {
-			if now.UnixNano()-t.last >= int64(remembered) || !match(&p.records[i]) {
+		for i, t := range p.counts {
+			if now.UnixNano()-t.last >= int64(remembered) || !match(&p.entries[i]) {
 				continue
 			}
-			r := p.records[i]
+			r := p.entries[i]
 			r.Last = time.Unix(0, t.last)
 			r.Count = t.count
 			at, _ := slices.BinarySearchFunc(found, r, order)

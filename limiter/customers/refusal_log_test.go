@@ -32,12 +32,12 @@ func (l *refusalLog) routes(account string, now time.Time) (routes string) {
 func TestFloodOfAddressesDisplacesNoAccount(t *testing.T) {
 	l := newRefusalLog()
 	l.refuse(t, policy.Caller{Account: "1001"}, "a", noon)
-	for i := range 4 * logPages * pageRecords {
+	for i := range 4 * logPages * pageEntries {
 		l.refuse(t, policy.Caller{IP: fmt.Sprintf("10.%d.%d.%d", i>>16, i>>8&255, i&255)}, "a", noon.Add(time.Second))
 	}
 	same(t, "remembered", l.routes("1001", noon), "a=1 ")
 	for i := range l.addresses {
-		if n := len(l.addresses[i].records); n != pageRecords {
+		if n := len(l.addresses[i].entries); n != pageEntries {
 			t.Fatalf("page %d has %d records", i, n)
 		}
 	}
@@ -49,11 +49,11 @@ func TestFullPageForgetsOldestRefusal(t *testing.T) {
 	add := func(route, second int) {
 		l.refuse(t, policy.Caller{Account: "1001"}, fmt.Sprint(route), noon.Add(time.Duration(second)*time.Second))
 	}
-	for i := range pageRecords {
+	for i := range pageEntries {
 		add(i, i)
 	}
-	add(0, pageRecords)
-	add(99, pageRecords+1)
+	add(0, pageEntries)
+	add(99, pageEntries+1)
 	same(t, "remembered", l.routes("1001", noon), "99=1 0=2 15=1 14=1 13=1 12=1 11=1 10=1 9=1 8=1 7=1 6=1 5=1 4=1 3=1 2=1 ")
 }
 
@@ -67,7 +67,7 @@ func TestRefusalLogForgetsAfterTenMinutes(t *testing.T) {
 	same(t, "ended", l.routes("1001", noon.Add(28*time.Minute)), "")
 	texts := func() (n int) {
 		for p := range l.pages() {
-			for _, r := range p.records {
+			for _, r := range p.entries {
 				n += len(r.Route)
 			}
 		}
@@ -108,7 +108,7 @@ func TestRefusalsShowOneSpellingOfAnAddress(t *testing.T) {
 		}
 		var got []string
 		for p := range l.pages() {
-			for _, r := range p.records {
+			for _, r := range p.entries {
 				got = append(got, r.IP)
 			}
 		}

@@ -27,8 +27,8 @@ type Refusal struct {
 	// BlockedUntil is the end of the penalty that the bucket's block_for has started, if one lasts.
 	BlockedUntil time.Time `json:"blocked_until,omitzero"`
 
-	// Estimated means that the estimate of a full node would refuse such a request now.
-	Estimated bool `json:"estimated,omitzero"`
+	// Approximate means that the estimate of a full node would refuse such a request now.
+	Approximate bool `json:"estimated,omitzero"`
 
 	// OfCustomer means that the count with that penalty has an account or a param in its key.
 	OfCustomer bool `json:"of_customer,omitzero"`
@@ -64,7 +64,7 @@ type Search struct {
 	Shadow bool   `json:"shadow,omitzero"` // Shadow selects the refusals that shadow mode has left out, instead of real ones.
 }
 
-func (s Search) matches(r *record) bool {
+func (s Search) matches(r *logEntry) bool {
 	if s.Bucket != "" && s.Bucket != r.Bucket {
 		return false
 	}
@@ -89,9 +89,9 @@ func (sv *Service) Search(ctx context.Context, s Search) []Refusal {
 	return sv.explain(ctx, sv.refusals.latest(sv.engine.Now(), s.matches))
 }
 
-// CheckParam returns a [*policy.FieldError] if no bucket, operation or descriptor has a param in its key, so
+// ValidateParam returns a [*policy.FieldError] if no bucket, operation or descriptor has a param in its key, so
 // that a search for it can find nothing.
-func (sv *Service) CheckParam(name string) error {
+func (sv *Service) ValidateParam(name string) error {
 	p := sv.engine.Policy()
 	var known []string
 	for _, b := range p.Buckets {

@@ -134,8 +134,8 @@ func escape(text string) string {
 	return b.String()
 }
 
-// record returns the record that begins with this request.
-func (r *Refused) record(at time.Time, rules *policy.Policy, keys policy.Keys) record {
+// newEntry returns the record that begins with this request.
+func (r *Refused) newEntry(at time.Time, rules *policy.Policy, keys policy.Keys) logEntry {
 	ip := clientip.Canonical(r.From.IP)
 	if len(ip) > maxAddress {
 		ip = ""
@@ -160,7 +160,7 @@ func (r *Refused) record(at time.Time, rules *policy.Policy, keys policy.Keys) r
 		account = strings.Clone(strings.ToValidUTF8(r.From.Account, "\ufffd"))
 	}
 	wider := keys.Wider(r.From)
-	return record{caller: r.Caller, address: address, wider: wider, values: values, owner: rules.Owner(keys, r.From), Refusal: Refusal{
+	return logEntry{caller: r.Caller, address: address, wider: wider, values: values, owner: rules.Owner(keys, r.From), Refusal: Refusal{
 		Reason: r.Reason, Bucket: r.Bucket, Route: strings.Clone(cmp.Or(string(r.Unlisted), r.Route)), IP: strings.Clone(ip), First: at,
 		Credential: strings.Clone(r.Credential), Application: strings.Clone(r.From.Application), Params: r.params(), Account: account,
 		Namespace: r.Namespace,

@@ -65,8 +65,8 @@ func sameCounters(p, q *policy.Policy, b *policy.Bucket, now time.Time) bool {
 	second, _ := q.Calendar(b)
 	one, other := first.History.Finder(b.Period), second.History.Finder(b.Period)
 	for day := range 32 {
-		name, _ := one.Period(now, day)
-		if otherName, _ := other.Period(now, day); !name.Equal(otherName) {
+		label, _ := one.Period(now, day)
+		if otherLabel, _ := other.Period(now, day); !label.Equal(otherLabel) {
 			return false
 		}
 	}

@@ -150,7 +150,7 @@ func (s fullStore) Decide(ctx context.Context, groups [][]leaky.Check, round txn
 	}
 	replies := s.Store.Decide(ctx, groups, round)
 	for _, r := range replies {
-		r.Results[0].NoRoom = true
+		r.Results[0].NoCapacity = true
 	}
 	return replies
 }

@@ -35,7 +35,7 @@ func (sv *Service) Customers(text string, limit int, others ...Subject) []Subjec
 // RefusedCustomers is like [Service.Customers] for the subjects in this node's refusals of the last ten minutes.
 func (sv *Service) RefusedCustomers(text string, limit int) []Subject {
 	s := search{text: fold(text), limit: limit}
-	for _, r := range sv.refusals.names(sv.engine.Now()) {
+	for _, r := range sv.refusals.customers(sv.engine.Now()) {
 		if r.account != "" {
 			s.consider(Subject{Value: r.account})
 		}

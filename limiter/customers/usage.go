@@ -44,7 +44,7 @@ type UsageQuery struct {
 
 // Usage lists the counts of reported buckets. It reads each count from its holder.
 func (sv *Service) Usage(ctx context.Context, q UsageQuery) (*UsageList, error) {
-	if err := checkUsage(sv.engine.Policy(), q); err != nil {
+	if err := validateUsageQuery(sv.engine.Policy(), q); err != nil {
 		return nil, err
 	}
 	sv.engine.Cluster.AwaitGreetings(ctx)
@@ -66,7 +66,7 @@ func (sv *Service) Usage(ctx context.Context, q UsageQuery) (*UsageList, error) 
 		return !listed
 	})
 	list := &UsageList{policy: r.Policy.Policy, overrides: &sv.engine.Overrides, read: r.Now}
-	list.rows = make([]usageRow, 0, q.room(sv.engine.Names.Len()))
+	list.rows = make([]usageRow, 0, q.initialCapacity(sv.engine.Names.Len()))
 	for c := range r.Read(counts) {
 		if c.Name.Key() != c.Key { // the name is from before the bucket was reported
 			f := c.Name.Fields()
@@ -167,9 +167,9 @@ func (q *UsageQuery) needsNamesOf(b *policy.Bucket) bool {
 	return q.selects(b) && !isLookUp
 }
 
-// room returns for how many rows a list should have room, if so many counters have names. A list that grew
+// initialCapacity returns for how many rows a list should have room, if so many counters have names. A list that grew
 // would leave four times its size as garbage.
-func (q *UsageQuery) room(counters int) int {
+func (q *UsageQuery) initialCapacity(counters int) int {
 	if len(q.Subjects) > 0 || q.Above > 0 {
 		return 0
 	}
@@ -180,12 +180,12 @@ func (q *UsageQuery) room(counters int) int {
 	return counters
 }
 
-func checkUsage(p *policy.Policy, q UsageQuery) error {
+func validateUsageQuery(p *policy.Policy, q UsageQuery) error {
 	if err := p.CheckAvailable(q.Bucket); err != nil {
 		return err
 	}
 	if q.Bucket == "" && p.UnavailableNamespaces() != nil { // those may report what no other does, and the list will say so
-		return checkKeys(q.Subjects)
+		return validateKeys(q.Subjects)
 	}
 	var all, reported []string
 	var buckets []*policy.Bucket
@@ -207,21 +207,21 @@ func checkUsage(p *policy.Policy, q UsageQuery) error {
 	case len(buckets) == 0:
 		return fieldError("bucket", "the policy reports no bucket; add report: true to one with a period")
 	}
-	return checkSubjects(buckets, q.Subjects, "reported bucket")
+	return requireCountedBy(buckets, q.Subjects, "reported bucket")
 }
 
-// checkKeys returns an error if no request can have one of the subjects.
-func checkKeys(subjects []Subject) error {
+// validateKeys returns an error if no request can have one of the subjects.
+func validateKeys(subjects []Subject) error {
 	for _, s := range subjects {
-		if err := checkKey(s, ""); err != nil {
+		if err := validateKey(s, ""); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// checkSubjects returns an error if one of the subjects is in the key of no bucket.
-func checkSubjects(buckets []*policy.Bucket, subjects []Subject, noun string) error {
+// requireCountedBy returns an error if one of the subjects is in the key of no bucket.
+func requireCountedBy(buckets []*policy.Bucket, subjects []Subject, noun string) error {
 	var known []string
 	for _, b := range buckets {
 		for _, param := range b.Subjects() {
@@ -230,7 +230,7 @@ func checkSubjects(buckets []*policy.Bucket, subjects []Subject, noun string) er
 			}
 		}
 	}
-	if err := checkKeys(subjects); err != nil {
+	if err := validateKeys(subjects); err != nil {
 		return err
 	}
 	for _, s := range subjects {

@@ -79,12 +79,12 @@ func (e *Engine) CompareCalendars(ctx context.Context) {
 // mayDiffer reports whether an exchange of calendars could change those of any node.
 func (e *Engine) mayDiffer(ctx context.Context) bool {
 	f := e.InForce()
-	records := slices.Collect(maps.Values(f.Calendars()))
-	if slices.ContainsFunc(records, calendar.Record.Overruled) {
+	entries := slices.Collect(maps.Values(f.Calendars()))
+	if slices.ContainsFunc(entries, calendar.Entry.Overruled) {
 		return true // the node that overrules this one may have left
 	}
-	edited := slices.ContainsFunc(records, func(r calendar.Record) bool { return r.History.Edited() })
-	policiesDiffer := len(records) > 0 && len(e.dissenters()) > 0
+	edited := slices.ContainsFunc(entries, func(r calendar.Entry) bool { return r.History.Edited() })
+	policiesDiffer := len(entries) > 0 && len(e.dissenters()) > 0
 	if !edited && !policiesDiffer {
 		return false // the calendars cannot differ, so send nothing
 	}

@@ -48,13 +48,13 @@ type Engine struct {
 
 	Reloads Reloads
 
-	waiting waitingNames // waiting has the names without a record, whose counts this node has yet to look at.
-	churns  churns       // churns has the names that have changed lately, so that frequent writes can be postponed.
-	sweeps  sweeps       // sweeps says when this node next looks for unused names.
-	doubts  doubts       // doubts says when a count of 0 could last be false.
-	drops   drops        // drops has the counts that this node has dropped, until it has looked up their names.
-	gaps    sync.Map     // gaps maps the key of each gap's record to the gap.
-	noted   sync.Map     // noted has the keys of the gaps whose records this node has queued, but not yet seen.
+	waiting      waitingNames // waiting has the names without a record, whose counts this node has yet to look at.
+	churns       churns       // churns has the names that have changed lately, so that frequent writes can be postponed.
+	sweeps       sweeps       // sweeps says when this node next looks for unused names.
+	disturbances disturbances // disturbances says when a count of 0 could last be false.
+	drops        drops        // drops has the counts that this node has dropped, until it has looked up their names.
+	gaps         sync.Map     // gaps maps the key of each gap's record to the gap.
+	noted        sync.Map     // noted has the keys of the gaps whose records this node has queued, but not yet seen.
 
 	losses lossWatch // losses follows the lost counts. Only TidyNames uses it, so it has no lock.
 

@@ -25,15 +25,15 @@ const (
 
 // lostRecords is what a node knows about these marks.
 type lostRecords struct {
-	// marks has a *lossMark for the key of each mark's record.
-	marks sync.Map
-	// newestBeforeMarks is when the newest record was written that this node had at its last review without a mark, in Unix
+	// byKey has a *lossRecord for the key of each mark's record.
+	byKey sync.Map
+	// newestBeforeLosses is when the newest record was written that this node had at its last review without a mark, in Unix
 	// nanoseconds. That record may have expired since.
-	newestBeforeMarks atomic.Int64
+	newestBeforeLosses atomic.Int64
 }
 
-// lossMark is the content of a mark.
-type lossMark struct {
+// lossRecord is the content of a mark.
+type lossRecord struct {
 	// newest is when the node's newest record was written, and saved is when the node last saved. Both are Unix nanoseconds.
 	newest, saved int64
 	// isConfirmed is true if this node has looked for the lost records, and did not have them.
@@ -41,26 +41,26 @@ type lossMark struct {
 }
 
 // covers reports whether a record was written between the mark's instants. The instant 0 stands for no record.
-func (m *lossMark) covers(written int64) bool {
-	return max(m.newest, 1) <= written && written <= m.saved
+func (l *lossRecord) covers(written int64) bool {
+	return max(l.newest, 1) <= written && written <= l.saved
 }
 
 func (e *Engine) watchLostRecords(r records.Record) {
-	mark := new(lossMark)
-	if _, err := fmt.Sscanf(r.Key, lostRecordsKey, &mark.newest, &mark.saved); err != nil || r.Removed {
-		e.lostRecords.marks.Delete(r.Key)
+	loss := new(lossRecord)
+	if _, err := fmt.Sscanf(r.Key, lostRecordsKey, &loss.newest, &loss.saved); err != nil || r.Removed {
+		e.lostRecords.byKey.Delete(r.Key)
 		return
 	}
-	e.lostRecords.marks.LoadOrStore(strings.Clone(r.Key), mark)
+	e.lostRecords.byKey.LoadOrStore(strings.Clone(r.Key), loss)
 }
 
 // NoteLostRecords records that this node has started without the records that it had when it last saved. newest is
 // when the latest of them was written, or the Unix epoch if the snapshot does not say.
 func (e *Engine) NoteLostRecords(newest, saved time.Time) {
 	key := fmt.Sprintf(lostRecordsKey, newest.UnixNano(), max(newest.UnixNano(), saved.UnixNano())) // another clock may be ahead
-	mark := records.Record{Table: records.Names, Key: key, Urgent: true}
-	e.watchLostRecords(mark) // the note takes a moment
-	e.Cluster.RecordSync().Note(mark)
+	loss := records.Record{Table: records.Names, Key: key, Urgent: true}
+	e.watchLostRecords(loss) // the note takes a moment
+	e.Cluster.RecordSync().Note(loss)
 }
 
 // ReviewLostRecords removes the marks whose records this node has, and confirms the others. A starting node calls it once it
@@ -68,23 +68,23 @@ func (e *Engine) NoteLostRecords(newest, saved time.Time) {
 func (e *Engine) ReviewLostRecords() {
 	set := e.Cluster.Records()
 	newest := set.NewestChange()
-	earlier := e.lostRecords.newestBeforeMarks.Load()
-	for key, value := range e.lostRecords.marks.Range {
+	earlier := e.lostRecords.newestBeforeLosses.Load()
+	for key, value := range e.lostRecords.byKey.Range {
 		newest = earlier // a mark is a record, too
-		mark := value.(*lossMark)
-		hasThem := mark.covers(earlier) || set.HasChangeBetween(mark.newest, mark.saved)
-		mark.isConfirmed.Store(!hasThem)
+		loss := value.(*lossRecord)
+		hasThem := loss.covers(earlier) || set.HasChangeBetween(loss.newest, loss.saved)
+		loss.isConfirmed.Store(!hasThem)
 		if hasThem {
 			e.Cluster.RecordSync().Note(records.Record{Table: records.Names, Key: key.(string), Removed: true, Urgent: true})
 		}
 	}
-	e.lostRecords.newestBeforeMarks.Store(newest)
+	e.lostRecords.newestBeforeLosses.Store(newest)
 }
 
 // LacksRecords reports whether a node has lost its records, and no peer had supplied them at the last review.
 func (e *Engine) LacksRecords() bool {
-	for _, mark := range e.lostRecords.marks.Range {
-		if mark.(*lossMark).isConfirmed.Load() {
+	for _, loss := range e.lostRecords.byKey.Range {
+		if loss.(*lossRecord).isConfirmed.Load() {
 			return true
 		}
 	}

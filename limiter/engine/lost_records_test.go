@@ -19,7 +19,7 @@ func lacksRecordsAfterLoss(n *limitertest.Nodes, e *engine.Engine, newest time.T
 	return fmt.Sprint(e.LacksRecords())
 }
 
-func TestRunningNodeThatHasMissedTheLostRecordsKeepsTheirMark(t *testing.T) {
+func TestRunningNodeThatHasMissedTheLostRecordsKeepsTheLossRecord(t *testing.T) {
 	limitertest.WithBuckets(t, "  "+reportedQuota, func(t *testing.T, n *limitertest.Nodes) {
 		n.Ask("monthly", "acme", "")
 		time.Sleep(time.Second)

@@ -99,7 +99,7 @@ func (e *Engine) RecordName(s *policy.PeriodStep, n names.Name, expires, now tim
 }
 
 // wait lets a name wait for its record. If too many wait, it leaves a gap.
-func (e *Engine) wait(n names.Name, why cause) {
+func (e *Engine) wait(n names.Name, why waitCause) {
 	if !e.waiting.add(n, why, e.mostWaiting(why)) {
 		e.NoteGap(n)
 	}
@@ -155,7 +155,7 @@ func (e *Engine) SettleNames(ctx context.Context) {
 	e.admitNames(ctx, e.waiting.list())
 	e.endWaiting()
 	e.endChurns()
-	if e.reports() {
+	if e.hasReportedBucket() {
 		e.Cluster.FlushNotes(ctx) // the node then hands over what has not arrived
 	}
 }

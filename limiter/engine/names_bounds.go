@@ -10,9 +10,9 @@ import (
 // MaxNames is the number of counters beyond which new customers get no names.
 const MaxNames = 1 << 20
 
-// NameShare returns how many bytes of names, as [records.Size] counts them, fit into a node with that much memory.
+// NameBudget returns how many bytes of names, as [records.Size] counts them, fit into a node with that much memory.
 // That is 76 MiB of 256, 230 MiB of 512, and the table's own bound from 1 GiB on, or if the memory is unknown.
-func NameShare(memory int64) int {
+func NameBudget(memory int64) int {
 	const reserve = 128 << 20 // for what does not shrink with the memory
 	if memory <= 0 {
 		return records.MaxBytes
@@ -22,7 +22,7 @@ func NameShare(memory int64) int {
 
 // MostNameBytes returns the size beyond which this node records no further names. It keeps those of files, backups and
 // other nodes even beyond it.
-func (e *Engine) MostNameBytes() int { return NameShare(e.Cluster.Records().Memory().Least()) }
+func (e *Engine) MostNameBytes() int { return NameBudget(e.Cluster.Records().Memory().Least()) }
 
 // MostCustomers returns how many customers can have two names of the average size, so that a flood leaves room for the
 // next period. It is at most [MaxNames], and the node's capacity for buckets.
@@ -70,39 +70,39 @@ func averageName(table records.Size) int {
 	return max((table.Bytes-table.Markers*marker)/max(table.Records, 1), 1)
 }
 
-// roomForNames returns how many further names of the average size fit beside so many other bytes. It can be negative.
-func (e *Engine) roomForNames(besides int) int {
+// capacityForNames returns how many further names of the average size fit beside so many other bytes. It can be negative.
+func (e *Engine) capacityForNames(besides int) int {
 	set := e.Cluster.Records()
 	size := e.sizeOfNames()
 	byBytes := (e.MostNameBytes() - records.MaxEntry - size.Bytes - besides) / averageName(size)
 	return min(set.Bound(records.Names).Records-size.Records, byBytes)
 }
 
-// roomForCustomers returns how many new customers may get names. It can be negative.
+// capacityForCustomers returns how many new customers may get names. It can be negative.
 //
 // In a month's first days, customers still have the names of two earlier months, and a third may not fit for all. So
 // new customers get only the room that is left when each known one has a name for its running period.
 //
 // While a node is down, purged names wait until it can confirm that they are unused. They count twice, because that
 // node can bring them back while a look at the waiting ones still holds their memory.
-func (e *Engine) roomForCustomers() int {
+func (e *Engine) capacityForCustomers() int {
 	known := e.Names.Len()
 	allowed := e.MostCustomers() - known
-	room := e.roomForNames(2 * int(e.waiting.removedBytes.Load()))
-	if allowed <= room-known { // even if all have lapsed, so they need not be counted
+	free := e.capacityForNames(2 * int(e.waiting.removedBytes.Load()))
+	if allowed <= free-known { // even if all have lapsed, so they need not be counted
 		return allowed
 	}
-	return min(allowed, room-e.Names.Lapsed(e.Now().Unix()))
+	return min(allowed, free-e.Names.Lapsed(e.Now().Unix()))
 }
 
 // CustomersNow returns the number of customers at which new ones get no names today. It is less than
 // [Engine.MostCustomers] while the known ones need the room for a further name.
 func (e *Engine) CustomersNow() int {
-	return max(min(e.MostCustomers(), e.Names.Len()+max(e.roomForCustomers(), 0)), 1)
+	return max(min(e.MostCustomers(), e.Names.Len()+max(e.capacityForCustomers(), 0)), 1)
 }
 
 // NamesAreFull reports whether new customers get no names.
-func (e *Engine) NamesAreFull() bool { return e.roomForCustomers() <= 0 }
+func (e *Engine) NamesAreFull() bool { return e.capacityForCustomers() <= 0 }
 
 // tableIsFull reports whether known customers get no further names either.
-func (e *Engine) tableIsFull() bool { return e.roomForNames(0) <= 0 }
+func (e *Engine) tableIsFull() bool { return e.capacityForNames(0) <= 0 }

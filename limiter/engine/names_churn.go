@@ -71,7 +71,7 @@ func (e *Engine) noteChange(n names.Name) {
 		q.byPeriod[periodIDOf(n)] = c
 	}
 	if c.hasPaused(now) {
-		q.calm(c)
+		q.forgetChanges(c)
 	}
 	c.changes++
 	c.changedAt = now
@@ -80,8 +80,8 @@ func (e *Engine) noteChange(n names.Name) {
 	}
 }
 
-// calm forgets the changes of a name, so that it no longer counts as churning. The caller must hold q.mu.
-func (q *churns) calm(c *churn) {
+// forgetChanges forgets the changes of a name, so that it no longer counts as churning. The caller must hold q.mu.
+func (q *churns) forgetChanges(c *churn) {
 	if c.changes >= churnChanges {
 		q.churning.Add(-1)
 	}
@@ -159,7 +159,7 @@ func (e *Engine) forgetChurns() {
 		if c.hasTimer || !c.hasPaused(now) {
 			return false
 		}
-		q.calm(c)
+		q.forgetChanges(c)
 		return true
 	})
 }

@@ -117,7 +117,7 @@ func (e *Engine) Gaps(previous bool) (buckets []string) {
 func (e *Engine) DismissGaps(ctx context.Context) (int, error) {
 	e.gather(ctx, e.Cluster.QueryTimeout(), e.DropsBacklog()) // a gap that comes too late is still reported after the dismissal
 	var batch []records.Record
-	for _, known := range []*sync.Map{&e.gaps, &e.lateReports, &e.lostRecords.marks} {
+	for _, known := range []*sync.Map{&e.gaps, &e.lateReports, &e.lostRecords.byKey} {
 		for key, value := range known.Range {
 			if g, isGap := value.(gap); !isGap || e.isReal(g) {
 				batch = append(batch, records.Record{Table: records.Names, Key: key.(string), Removed: true})

@@ -61,7 +61,7 @@ func (c *crowd) listed(from, to int) (n int) {
 	return n
 }
 
-func TestSmallestNodeBoundsNamesAndLeavesRoomForTheNextPeriod(t *testing.T) {
+func TestSmallestNodeBoundsNamesAndLeavesCapacityForTheNextPeriod(t *testing.T) {
 	withMemory(t, oneSmallNode, func(t *testing.T, c *crowd) {
 		c.welcome(0, 200)
 		same(t, "the fault of 200", bounds.Fault(c.Limiters[0].CustomerService().Bounds()), "")

@@ -39,7 +39,7 @@ func (e *Engine) sweepNames(ctx context.Context) {
 		return
 	}
 	found := e.findUnused(ctx, byNode)
-	if found.doubt != "" || found.unread > 0 || e.removeNames(ctx, byNode, found.keys) != nil {
+	if found.whyUnsure != "" || found.unread > 0 || e.removeNames(ctx, byNode, found.keys) != nil {
 		s.wanted.Store(true)
 		return
 	}
@@ -65,8 +65,8 @@ func (e *Engine) PurgeNames(ctx context.Context, dryRun bool) (removed int, whyN
 	switch {
 	case len(found.keys) > 0 || e.Names.Len() == 0:
 		return len(found.keys), ""
-	case found.doubt != "":
-		return 0, found.doubt
+	case found.whyUnsure != "":
+		return 0, found.whyUnsure
 	case found.unread > 0:
 		return 0, "their counts could not be read, because a node did not answer or is full; see weir status"
 	}
@@ -76,14 +76,14 @@ func (e *Engine) PurgeNames(ctx context.Context, dryRun bool) (removed int, whyN
 // unusedNames are the names of the reported customers that have no override, and no usage in any period.
 type unusedNames struct {
 	// keys has the keys of the names' records, because a name would keep its whole block in memory. It is empty if doubt is set.
-	keys   []string
-	unread int    // unread is the number of counts for which no holder has answered.
-	doubt  string // doubt says why a count of 0 may be false, or is "".
+	keys      []string
+	unread    int    // unread is the number of counts for which no holder has answered.
+	whyUnsure string // whyUnsure says why a count of 0 may be false, or is "".
 }
 
 func (e *Engine) findUnused(ctx context.Context, who asker) (found unusedNames) {
-	if why := e.doubtZeros(ctx, who); why != "" {
-		return unusedNames{doubt: why}
+	if why := e.whyZerosMayBeFalse(ctx, who); why != "" {
+		return unusedNames{whyUnsure: why}
 	}
 	r := e.NewReader(ctx) // a name that it lacks merely stays
 	var unused []string
@@ -106,11 +106,11 @@ func (e *Engine) findUnused(ctx context.Context, who asker) (found unusedNames) 
 			unused = append(unused, c.Name.RecordKey())
 		}
 	}
-	found.doubt = e.doubtZeros(ctx, who)
+	found.whyUnsure = e.whyZerosMayBeFalse(ctx, who)
 	if r.Err() != nil {
-		found.doubt = "the node ran out of time"
+		found.whyUnsure = "the node ran out of time"
 	}
-	if found.doubt == "" {
+	if found.whyUnsure == "" {
 		found.keys = unused
 	}
 	return found

@@ -17,20 +17,22 @@ func (e *Engine) PenaltyEnds(ctx context.Context, p *InForce, checks []leaky.Che
 
 // readPenalties calls found with the index of each check whose penalty lasts, and with its end.
 func (e *Engine) readPenalties(ctx context.Context, p *InForce, checks []leaky.Check, found func(i int, end time.Time)) {
-	const needsRoom = false // so that only a penalty refuses, even on a full node
-	e.peekAtCostZero(ctx, p, checks, needsRoom, func(i int, wait time.Duration) {
+	const needsCapacity = false // so that only a penalty refuses, even on a full node
+	e.peekAtCostZero(ctx, p, checks, needsCapacity, func(i int, wait time.Duration) {
 		found(i, e.Now().Add(wait+time.Second-1).Truncate(time.Second).UTC())
 	})
 }
 
 // peekAtCostZero calls refused with the index of each check with block_for that refuses a cost of 0, and with its wait.
-func (e *Engine) peekAtCostZero(ctx context.Context, p *InForce, checks []leaky.Check, needsRoom bool, refused func(int, time.Duration)) {
+func (e *Engine) peekAtCostZero(
+	ctx context.Context, p *InForce, checks []leaky.Check, needsCapacity bool, refused func(int, time.Duration),
+) {
 	t := txn.Txn{Action: leaky.Peek}
 	var at []int
 	for i, check := range checks {
 		if check.Penalty != nil && !check.Rule.Bans() {
 			check.Cost = 0
-			check.PeekOnly = !needsRoom
+			check.PeekOnly = !needsCapacity
 			t.Checks = append(t.Checks, check)
 			at = append(at, i)
 		}

@@ -201,6 +201,6 @@ func (r *Reader) peek(t *txn.Txn, counts []*Count) {
 			t.Checks[i].Penalty = nil
 		}
 	}
-	const needsRoom = true
-	r.engine.peekAtCostZero(r.ctx, r.Policy, t.Checks, needsRoom, func(i int, wait time.Duration) { counts[i].UnstoredPenalty = wait })
+	const needsCapacity = true
+	r.engine.peekAtCostZero(r.ctx, r.Policy, t.Checks, needsCapacity, func(i int, wait time.Duration) { counts[i].UnstoredPenalty = wait })
 }

@@ -26,18 +26,18 @@ func (e *Engine) RunAtHoldersFirst(ctx context.Context, txns []*txn.Txn) {
 
 func (e *Engine) execute(ctx context.Context, opts txn.Options, txns []*txn.Txn) {
 	executor := e.executors.Get().(*txn.Executor)
-	followShares(ctx, executor, txns, opts)
+	chooseWindows(ctx, executor, txns, opts)
 	executor.Run(ctx, txns, opts)
 	e.executors.Put(executor)
 }
 
-// followShares points each check with [leaky.Check].Elsewhere at the bucket that has its spent share, so that the share
+// chooseWindows points each check with [leaky.Check].OtherWindows at the bucket that has its spent share, so that the share
 // stays in the window of the customer's plan. That takes a round trip, and only such checks pay for it.
-func followShares(ctx context.Context, e *txn.Executor, txns []*txn.Txn, opts txn.Options) {
+func chooseWindows(ctx context.Context, e *txn.Executor, txns []*txn.Txn, opts txn.Options) {
 	var unsure []*leaky.Check
 	for _, t := range txns {
 		for i := range t.Checks {
-			if t.Checks[i].Elsewhere != nil {
+			if t.Checks[i].OtherWindows != nil {
 				unsure = append(unsure, &t.Checks[i])
 			}
 		}
@@ -47,8 +47,8 @@ func followShares(ctx context.Context, e *txn.Executor, txns []*txn.Txn, opts tx
 	}
 	searches := make([]*txn.Txn, len(unsure))
 	for i, c := range unsure {
-		own := leaky.Check{Partition: c.Partition, Fingerprint: c.Fingerprint, Rule: c.Rule, Bill: c.Bill}
-		searches[i] = &txn.Txn{Action: leaky.Peek, Checks: append([]leaky.Check{own}, *c.Elsewhere...)}
+		own := leaky.Check{Partition: c.Partition, Fingerprint: c.Fingerprint, Rule: c.Rule, Billed: c.Billed}
+		searches[i] = &txn.Txn{Action: leaky.Peek, Checks: append([]leaky.Check{own}, *c.OtherWindows...)}
 	}
 	opts.MoreFollows = true
 	e.Run(ctx, searches, opts)
@@ -58,7 +58,7 @@ func followShares(ctx context.Context, e *txn.Executor, txns []*txn.Txn, opts tx
 			c.Rule = found.Rule
 			c.Former = leaky.Former{}
 		}
-		c.Elsewhere = nil
+		c.OtherWindows = nil
 	}
 }
 

@@ -98,7 +98,7 @@ func Open(ctx context.Context, c Config) (*node.Node, error) {
 		if c.Envoy != "" {
 			config := envoyfront.Config{Limiter: n.Limiter(), Headers: c.EnvoyHeaders, Log: n.Log(), Queue: all.queue}
 			config.MaxConnections = ofEnvoy
-			config.Record = func(_, _ bool, took time.Duration) { n.Limiter().RecordCall(took) }
+			config.Record = func(_, _ bool, took time.Duration) { n.Limiter().ObserveCall(took) }
 			if !c.EnvoyNoToken {
 				config.Authorize = func(header string) error { return all.tokens.Check([]byte(header), "decide") }
 			}

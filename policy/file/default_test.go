@@ -114,7 +114,7 @@ func TestDefaultSettings(t *testing.T) {
 	p := mustDefault(t)
 	if p.TestMode || p.Switches != (policy.Switches{}) ||
 		p.ClientIP != (policy.ClientIP{Required: false, Header: "x-forwarded-for", TrustedHops: 1}) ||
-		p.BypassFlag != "RATE_LIMIT_BYPASS" || p.OnUnreachable != txn.Local || p.OnFull != shard.Estimate {
+		p.BypassFlag != "RATE_LIMIT_BYPASS" || p.OnUnreachable != txn.Local || p.OnFull != shard.Approximate {
 		t.Errorf("got %+v", p)
 	}
 	g := p.Global

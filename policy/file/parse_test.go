@@ -172,7 +172,7 @@ func TestParseDefaults(t *testing.T) {
 			}
 			if p.TestMode || p.Switches != (policy.Switches{}) || p.Global != nil || p.BypassFlag != "" ||
 				p.ClientIP != (policy.ClientIP{Required: false, Header: "x-forwarded-for", TrustedHops: 1}) ||
-				p.OnUnreachable != txn.Local || p.OnFull != shard.Estimate ||
+				p.OnUnreachable != txn.Local || p.OnFull != shard.Approximate ||
 				len(p.Buckets) != 0 || len(p.Routes) != 0 {
 				t.Errorf("got %+v", p)
 			}

@@ -147,7 +147,7 @@ func faultWith(customers, mib int) string {
 		{Bound: bounds.Overrides, Held: customers, Most: records.MaxRecords},
 		{Bound: bounds.Customers, Held: customers, Most: engine.MaxNames},
 		{Bound: bounds.Names, Held: 3 * customers, Most: 3 * records.MaxRecords},
-		{Bound: bounds.NameBytes, Held: 3 * customers * nameBytes, Most: engine.NameShare(int64(mib) << 20)},
+		{Bound: bounds.NameBytes, Held: 3 * customers * nameBytes, Most: engine.NameBudget(int64(mib) << 20)},
 	})
 }
 
@@ -190,7 +190,7 @@ func TestCustomersOfEachSizeOfMemoryCauseNoFault(t *testing.T) {
 
 func TestShareOfNamesIsThatOfTheManual(t *testing.T) {
 	for mib, want := range map[int64]int{0: 512, 128: 32, 256: 76, 512: 230, 1024: 512, 2144: 512} {
-		same(t, "MiB of names", engine.NameShare(mib<<20)>>20, want)
+		same(t, "MiB of names", engine.NameBudget(mib<<20)>>20, want)
 	}
 }
 

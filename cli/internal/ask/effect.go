@@ -46,7 +46,7 @@ func describeEffect(e *preview.Effect) string {
 		b.WriteString("\n" + describeChanges(turned, nil))
 	}
 	notes := describeFinding(e.Inert, "would become inert") + describeFinding(e.Overruled, "would be overruled")
-	for _, anew := range e.Anew {
+	for _, anew := range e.Refills {
 		notes += printable(fmt.Sprintf("%q would begin anew: %s", anew.Bucket, anew.Reason)) + "\n"
 	}
 	if notes += describeCaveats(e); notes != "" {

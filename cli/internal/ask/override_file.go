@@ -24,7 +24,7 @@ func ReadOverrides(path string, p *policy.Policy, narrow func(*override.Override
 	for _, warning := range file.warnings {
 		warnings = append(warnings, path+": "+printable(warning))
 	}
-	index, check, inertParts := new(override.Index), customers.OverrideChecker(p), 0
+	index, check, inertParts := new(override.Index), customers.OverrideValidator(p), 0
 	for _, row := range file.rows {
 		o, err := row.override()
 		if err == nil && !narrow(&o) {

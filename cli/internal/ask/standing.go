@@ -38,7 +38,7 @@ const byEstimate = ", by a full node's estimate"
 // describeRefusal returns the end of a sentence that begins with "refused".
 func (s *standing) describeRefusal(given map[string]string) string {
 	name := s.name(given)
-	if s.Estimated {
+	if s.Approximate {
 		name += byEstimate
 	}
 	if s.Rule != "" {
@@ -179,7 +179,7 @@ func tableOfLimits(limits []limiter.Standing, given map[string]string) *table {
 			back = s.Ends.Local().Format(withSeconds)
 		}
 		used := s.used()
-		if s.Estimated {
+		if s.Approximate {
 			used = "~" + used
 		}
 		t.add(s.name(given), used, limitOf(s.Usage), back, s.source())
@@ -219,7 +219,7 @@ func (r *reasons) describeLimits() string {
 	if slices.ContainsFunc(limits, func(s limiter.Standing) bool { return s.Unread }) {
 		b.WriteString("?: the node with this count did not answer, or is full; see weir status\n")
 	}
-	if slices.ContainsFunc(limits, func(s limiter.Standing) bool { return s.Estimated }) {
+	if slices.ContainsFunc(limits, func(s limiter.Standing) bool { return s.Approximate }) {
 		b.WriteString("~: the estimate of a full node, which may be too high; see weir status\n")
 	}
 	if slices.ContainsFunc(limits, keepsShare) {

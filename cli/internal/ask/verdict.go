@@ -112,7 +112,7 @@ func causesIn(refusals []customers.Refusal) (causes []string) {
 		if isBlocked {
 			by = cause(limiter.ReasonBucket, bucketOf(&r)) + describePenalty
 		}
-		if r.Estimated {
+		if r.Approximate {
 			by += byEstimate
 		}
 		if r.Oversized > 0 {

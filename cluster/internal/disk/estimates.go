@@ -16,7 +16,7 @@ import (
 	"weir/shard"
 )
 
-// FILE.estimates has an estimatesHead, what [shard.Estimates.Encode] writes, and the CRC-32 of both. All integers are big-endian.
+// FILE.estimates has an estimatesHead, what [shard.Sketch.Encode] writes, and the CRC-32 of both. All integers are big-endian.
 type estimatesHead struct {
 	Magic   [8]byte // its last byte is the version
 	HashKey uint64
@@ -37,7 +37,7 @@ type savedEstimates struct {
 }
 
 // SaveEstimates writes the estimates if they have changed. Without any, it removes their file.
-func (d *Disk) SaveEstimates(path string, estimates shard.Estimates) (err error) {
+func (d *Disk) SaveEstimates(path string, estimates shard.Sketch) (err error) {
 	saved := &d.estimates
 	saved.mu.Lock()
 	defer saved.mu.Unlock()
@@ -54,7 +54,7 @@ func (d *Disk) SaveEstimates(path string, estimates shard.Estimates) (err error)
 	return err
 }
 
-func (d *Disk) writeEstimates(f *os.File, estimates shard.Estimates) error {
+func (d *Disk) writeEstimates(f *os.File, estimates shard.Sketch) error {
 	sum := crc32.NewIEEE()
 	w := bufio.NewWriter(io.MultiWriter(f, sum))
 	if err := binary.Write(w, binary.BigEndian, estimatesHead{estimatesMagic, d.local.Origin.HashKey, d.local.SavingClock()}); err != nil {
@@ -68,7 +68,7 @@ func (d *Disk) writeEstimates(f *os.File, estimates shard.Estimates) error {
 
 // LoadEstimates loads the estimates, if there are any under this node's hash key. Call it before the cluster opens. After an
 // error nothing is loaded, and the next save replaces the file.
-func (d *Disk) LoadEstimates(path string, estimates shard.Estimates) error {
+func (d *Disk) LoadEstimates(path string, estimates shard.Sketch) error {
 	f, err := os.Open(estimatesOf(path))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil

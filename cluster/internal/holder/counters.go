@@ -10,7 +10,8 @@ import (
 // NeedsZone reports whether the counter of a period in a zone is missing under the check's fingerprint, or
 // could expire before the period ends for a node with another zone database.
 func (p *Partition) NeedsZone(check *leaky.Check, at int64) bool {
-	return check.Zoned.End != 0 && !check.Rule.Brief() && leaky.TallyExpiry(p.table.Get(check.Fingerprint)) < zonedExpiry(check, at)
+	return check.Zoned.End != 0 && !check.Rule.IsSubMinutePeriod() &&
+		leaky.TallyExpiry(p.table.Get(check.Fingerprint)) < zonedExpiry(check, at)
 }
 
 // zonedSlack saves prolonging a counter again for each node whose clock differs a little.
@@ -26,7 +27,7 @@ func (p *Partition) Locate(checks []leaky.Check, at int64) []leaky.Check {
 	counts := func(fingerprint uint64) bool { return !leaky.Expired(p.table.Get(fingerprint), at) }
 	located := checks
 	for i := range checks {
-		if c := &checks[i]; c.Zoned.End == 0 || c.Rule.Brief() || counts(c.Fingerprint) {
+		if c := &checks[i]; c.Zoned.End == 0 || c.Rule.IsSubMinutePeriod() || counts(c.Fingerprint) {
 			continue
 		}
 		aliases := checks[i].Zoned.Aliases()
@@ -67,7 +68,7 @@ func (p *Partition) Prolong(first, until, at int64) {
 // outlive many later ones. dropEarlier leaves two, for nodes whose clocks are behind. The caller must hold changing.
 func (p *Partition) dropEarlier(check *leaky.Check, at int64) {
 	const kept, searched = 2, 12 // a caller with longer pauses leaves few counters
-	if check.Zoned.End == 0 || !check.Rule.Brief() {
+	if check.Zoned.End == 0 || !check.Rule.IsSubMinutePeriod() {
 		return
 	}
 	for earlier := int64(kept + 1); earlier <= searched; earlier++ {

@@ -42,7 +42,7 @@ func (p *Partition) apply(action leaky.Action, check *leaky.Check, at int64, not
 	}
 	if changed && begins(check, res) {
 		units := check.Cost
-		if res.NoRoom {
+		if res.NoCapacity {
 			units = leaky.TallyUnits(p.table.Get(check.Fingerprint))
 		}
 		p.changing.Lock()
@@ -50,7 +50,7 @@ func (p *Partition) apply(action leaky.Action, check *leaky.Check, at int64, not
 		p.dropEarlier(check, at)
 		p.changing.Unlock()
 	}
-	if full(check, res) && !check.Queues() {
+	if full(check, res) && !check.UsesTurns() {
 		return p.withExcess(action, check, res)
 	}
 	return res
@@ -72,16 +72,16 @@ func (p *Partition) giveBack(action leaky.Action, check *leaky.Check, at int64) 
 	if changed && check.NeedsPartition() && !p.lease.uncopied.release(action, check) {
 		p.change(check.Fingerprint, 0, false) // it stands for the other words in ReplicaHas
 	}
-	if full(check, res) && !check.Queues() {
+	if full(check, res) && !check.UsesTurns() {
 		return p.withExcess(action, check, res)
 	}
 	return res
 }
 
-// begins reports whether a take or a charge that has changed a counter was the counter's first. With NoRoom, the counter has
+// begins reports whether a take or a charge that has changed a counter was the counter's first. With NoCapacity, the counter has
 // begun from an estimate.
 func begins(check *leaky.Check, res leaky.Result) bool {
-	return (check.Rule.Used(res) == check.Cost || res.NoRoom) && check.Rule.Traits().OneTally()
+	return (check.Rule.Used(res) == check.Cost || res.NoCapacity) && check.Rule.Traits().OneTally()
 }
 
 // full reports whether a count with this result holds at least its whole limit.

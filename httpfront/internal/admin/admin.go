@@ -77,7 +77,7 @@ func New(config Config) *Admin {
 		Dropped: a.droppedTakes, Account: a.Customers.RefusedAccount, Rejected: a.rejections, Decided: a.decisions,
 	})
 	a.startPolicyAge()
-	a.Limiter.Observe(a.Activity)
+	a.Limiter.SetObserver(a.Activity)
 	activityQuery.Handle(a.Cluster, a.answerActivity)
 	refusalsQuery.Handle(a.Cluster, a.answerRefusals)
 	searchQuery.Handle(a.Cluster, a.answerSearch)

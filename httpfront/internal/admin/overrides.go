@@ -53,7 +53,7 @@ func (a *Admin) setOverrides(r *server.Request) server.Answer {
 	}
 	isPreview := dryRun && showsEffect // it shows the loss instead
 	if err == nil && !origin.Import && !isPreview {
-		err = a.Customers.CheckUnnamed(&list[0])
+		err = a.Customers.ValidateUnnamed(&list[0])
 	}
 	ctx := history.WithOrigin(r.Context, origin)
 	var foreseen *preview.Effect
@@ -152,7 +152,7 @@ func (a *Admin) querySubject(r *server.Request) (limiter.Subject, *server.Proble
 		return limiter.Subject{}, badRequest("param", "write a name and a value, as in org=acme")
 	}
 	subject := limiter.Subject{Param: name, Value: value}
-	if err := a.Customers.CheckName(subject); err != nil {
+	if err := a.Customers.ValidateSubject(subject); err != nil {
 		return limiter.Subject{}, server.BadRequest(err)
 	}
 	return subject, nil

@@ -42,7 +42,7 @@ func (a *Admin) blockedSubject(ref *adminapi.CallerRef) (limiter.Subject, error)
 	if !ok || ref.Caller != nil || ref.Hash != "" {
 		return limiter.Subject{}, badRequest("params", "give one entry, and neither caller nor caller_hash")
 	}
-	return subject, a.Customers.CheckName(subject)
+	return subject, a.Customers.ValidateSubject(subject)
 }
 
 func (a *Admin) blockParam(r *server.Request, origin history.Origin, s limiter.Subject, duration time.Duration) server.Answer {

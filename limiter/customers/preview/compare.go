@@ -78,7 +78,7 @@ func (c *comparison) keepsCounts(b *policy.Bucket) bool {
 
 // compare reads and adds up the counters that the change concerns.
 func (c *comparison) compare(counters iter.Seq[counter]) {
-	c.read(engine.Only(counters, c.matters), c.tally)
+	c.read(engine.Only(counters, c.matters), c.addCounter)
 }
 
 // matters sets both limits of a counter, and reports whether its count is of interest.
@@ -118,8 +118,8 @@ func (c *comparison) guessFlag(k *counter) {
 	}
 }
 
-// tally adds a counter that has been read.
-func (c *comparison) tally(k *counter) {
+// addCounter adds a counter that has been read.
+func (c *comparison) addCounter(k *counter) {
 	c.guessFlag(k)
 	left := k.content
 	if !c.keepsCounts(k.Bucket) {

@@ -23,7 +23,7 @@ type Effect struct {
 
 	Invalid []string `json:"invalid,omitzero"` // Invalid has the edits in Unchecked that may make valid requests invalid.
 	Inert   *Finding `json:"inert,omitzero"`   // Inert has the overrides with a part that the new policy cannot apply, unlike the old one.
-	Anew    []Anew   `json:"anew,omitzero"`
+	Refills []Refill `json:"anew,omitzero"`
 
 	// These fields are set only for a change of overrides.
 
@@ -84,8 +84,8 @@ type Customer struct {
 	Unseen  bool `json:"unseen"`  // Unseen means that weir has looked for the customer's counts, and found none.
 }
 
-// Anew is a bucket that does not keep its counts.
-type Anew struct {
+// Refill is a bucket that does not keep its counts.
+type Refill struct {
 	Bucket string `json:"bucket"`
 	Reason string `json:"reason"`
 }

@@ -12,8 +12,8 @@ import (
 	"weir/policy"
 )
 
-// place is a subject in a bucket.
-type place struct {
+// subjectInBucket is a subject in a bucket.
+type subjectInBucket struct {
 	bucket  *policy.Bucket
 	subject override.Subject
 }
@@ -100,14 +100,14 @@ func (r *reader) ofChanged(d *override.Draft, wanted func(*policy.Bucket, overri
 				}
 			}
 		}
-		found := make(map[place]bool)
+		found := make(map[subjectInBucket]bool)
 		if len(scanned) > 0 {
 			for c := range r.named(func(b *policy.Bucket) bool { return scanned[b] }) {
 				isChanged := false
 				for _, s := range c.subjects {
 					if d.Changes(s) {
 						isChanged = true
-						found[place{c.Bucket, s}] = true
+						found[subjectInBucket{c.Bucket, s}] = true
 					}
 				}
 				if isChanged && !yield(c) {
@@ -117,7 +117,7 @@ func (r *reader) ofChanged(d *override.Draft, wanted func(*policy.Bucket, overri
 		}
 		for s := range d.Changed() {
 			for _, b := range buckets {
-				if !countsBy(b, s.Param) || found[place{b, s}] {
+				if !countsBy(b, s.Param) || found[subjectInBucket{b, s}] {
 					continue
 				}
 				if !b.Report && !wanted(b, s) {

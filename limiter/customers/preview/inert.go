@@ -56,8 +56,8 @@ type inertCache struct {
 	restsTo time.Time      // restsTo is the instant, by the system's clock, before which only a new policy causes another pass.
 }
 
-// Notice learns of changes to overrides, after the index has them.
-func (v *Previewer) Notice(batch []records.Record) {
+// NoteOverrides learns of changes to overrides, after the index has them.
+func (v *Previewer) NoteOverrides(batch []records.Record) {
 	v.inert.changed.Store(true)
 	if !v.inert.allFit.Load() {
 		return

@@ -46,7 +46,7 @@ func (c *fileComparison) compareKey(before, after *policy.Route, b *policy.Bucke
 		case was == is:
 		case isRequired && was < 0: // requests bring it already
 		case isRequired && is < 0:
-			c.checkKey(before, after, b)
+			c.reviewKey(before, after, b)
 		default:
 			c.leaveUnchecked(c.label(after.Name), fmt.Sprintf("%s now gets params.%s from elsewhere", b.Name, name))
 		}

@@ -53,13 +53,14 @@ func (v *Previewer) EndWithPeriods(ctx context.Context, list []override.Override
 	for i := range list {
 		next.overrides.Set(&list[i])
 	}
-	found := make(map[place]*periodEnds)
+	found := make(map[subjectInBucket]*periodEnds)
 	for _, i := range indexes {
 		for _, b := range periodsOf(next.policy, &list[i]) {
-			found[place{b, list[i].Subject}] = &periodEnds{unknown: r.Lacks.Unconfirmed != nil && b.Report && !engine.HasPlainKey(b)}
+			mayLackName := r.Lacks.Unconfirmed != nil && b.Report && !engine.HasPlainKey(b)
+			found[subjectInBucket{b, list[i].Subject}] = &periodEnds{unknown: mayLackName}
 		}
 	}
-	isWanted := func(b *policy.Bucket, s override.Subject) bool { return found[place{b, s}] != nil }
+	isWanted := func(b *policy.Bucket, s override.Subject) bool { return found[subjectInBucket{b, s}] != nil }
 	r.thorough = true
 	wanted := engine.Only(r.ofChanged(next.overrides, isWanted), func(c *counter) bool {
 		c.before = r.world.limitOf(c.Bucket, c.claim(), c.subjects)
@@ -68,7 +69,7 @@ func (v *Previewer) EndWithPeriods(ctx context.Context, list []override.Override
 	})
 	r.read(wanted, func(c *counter) {
 		for _, s := range c.subjects {
-			if ends := found[place{c.Bucket, s}]; ends != nil {
+			if ends := found[subjectInBucket{c.Bucket, s}]; ends != nil {
 				ends.add(c, r.periodEnd(c))
 			}
 		}
@@ -78,7 +79,7 @@ func (v *Previewer) EndWithPeriods(ctx context.Context, list []override.Override
 			return i, err
 		}
 		o := &list[i]
-		end, err := commonEnd(periodsOf(next.policy, o), func(b *policy.Bucket) *periodEnds { return found[place{b, o.Subject}] })
+		end, err := commonEnd(periodsOf(next.policy, o), func(b *policy.Bucket) *periodEnds { return found[subjectInBucket{b, o.Subject}] })
 		if err != nil {
 			return i, err
 		}

@@ -20,7 +20,7 @@ func (v *Previewer) OfPolicy(ctx context.Context, p *policy.Policy) *Effect {
 	c := v.newComparison(v.engine.NewListReader(ctx, v.engine.Backlogs()...))
 	c.next = world{p.After(c.world.policy), c.world.overrides}
 	for _, r := range c.next.policy.Refills() {
-		c.effect.Anew = append(c.effect.Anew, Anew(r))
+		c.effect.Refills = append(c.effect.Refills, Refill(r))
 	}
 	if inert := v.findInert(c.Now, p, c.world.policy); inert.Count > 0 {
 		c.effect.Inert = &inert

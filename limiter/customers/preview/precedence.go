@@ -127,9 +127,9 @@ type Precedence struct {
 	rivals map[string]map[field]rivals // rivals caches the results of [Precedence.rivalsOf] by param.
 }
 
-// Marks returns the precedence of the overrides in force. Where a bucket's key has several subjects, acrossSubjects also
+// Precedence returns the precedence of the overrides in force. Where a bucket's key has several subjects, acrossSubjects also
 // compares theirs, which costs a pass over the overrides of each further param.
-func (v *Previewer) Marks(acrossSubjects bool) *Precedence {
+func (v *Previewer) Precedence(acrossSubjects bool) *Precedence {
 	return newPrecedence(world{v.Policy(), v.Overrides.Draft(v.Now().UnixNano())}, acrossSubjects)
 }
 

@@ -79,6 +79,6 @@ func New(e *engine.Engine, inertParts func(*policy.Policy) func(*override.Overri
 	v.PenaltyEnds = func(ctx context.Context, checks []leaky.Check) []time.Time {
 		return e.PenaltyEnds(ctx, e.InForce(), checks)
 	}
-	e.Cluster.Records().Watch(records.Overrides, v.Notice)
+	e.Cluster.Records().Watch(records.Overrides, v.NoteOverrides)
 	return v
 }

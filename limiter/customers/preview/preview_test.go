@@ -319,14 +319,14 @@ func TestPeriodEndIsResolvedWhenItIsSet(t *testing.T) {
 	})
 }
 
-func TestMarksSayWhatOverrulesAnOverride(t *testing.T) {
+func TestPrecedenceSaysWhatOverrulesAnOverride(t *testing.T) {
 	const rules = `  m: {limit: 5, period: month, key: [params.org], flags: {PRO: 50}}
   pair: {limit: 5, period: month, key: [params.org, params.model], flags: {PRO: 1000, SMALL: 5}}`
 	limitertest.WithBuckets(t, rules, func(t *testing.T, s *limitertest.Nodes) {
 		marks := func(subject limiter.Subject) string {
 			l, list := s.Next(), []string{}
 			for _, o := range l.Overrides(subject) {
-				for _, mark := range l.CustomerService().Previewer.Marks(true).Overruled(&o) {
+				for _, mark := range l.CustomerService().Previewer.Precedence(true).Overruled(&o) {
 					list = append(list, o.Name+": "+mark)
 				}
 			}

@@ -125,7 +125,7 @@ func (r *reader) periodEnd(c *counter) time.Time {
 
 // endOfNewPeriod returns the end of the period that a customer without a count would begin now.
 func endOfNewPeriod(p *policy.Policy, b *policy.Bucket, now time.Time, day int, zone string) time.Time {
-	record, _ := p.Calendar(b)
-	_, end := record.History.Finder(b.Period).PeriodIn(now, day, zone)
+	entry, _ := p.Calendar(b)
+	_, end := entry.History.Finder(b.Period).PeriodIn(now, day, zone)
 	return end.UTC()
 }

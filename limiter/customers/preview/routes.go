@@ -22,7 +22,7 @@ func (c *fileComparison) listRouteEdits() {
 			c.invalidates(c.label(r.Name), "the route is removed")
 		default:
 			c.leaveUnchecked(c.label(r.Name), "the route is removed")
-			c.checkFallback(r)
+			c.reviewFallback(r)
 			c.warnOfLostUsage(r.Name, r, c.after.Fallback)
 		}
 	}
@@ -39,14 +39,14 @@ func (c *fileComparison) listRouteEdits() {
 			}
 		}
 	}
-	c.listEndings()
+	c.listShadowEndRisks()
 }
 
-// checkFallback notes what the requests of a removed route may lack for the buckets of "*".
-func (c *fileComparison) checkFallback(removed *policy.Route) {
+// reviewFallback notes what the requests of a removed route may lack for the buckets of "*".
+func (c *fileComparison) reviewFallback(removed *policy.Route) {
 	fallen := policy.Route{Name: removed.Name} // its path supplies no params any more
 	for _, b := range certainBuckets(c.after.Fallback) {
-		c.checkKey(removed, &fallen, b)
+		c.reviewKey(removed, &fallen, b)
 	}
 }
 
@@ -61,16 +61,16 @@ func (c *fileComparison) compareBuckets(before, after *policy.Route) {
 		b := listed.Bucket
 		switch {
 		case c.isNew(b): // if it is enforced, it has a line of its own
-			c.checkKey(before, after, b)
+			c.reviewKey(before, after, b)
 		case !lists(before, listed):
-			c.checkKey(before, after, b)
+			c.reviewKey(before, after, b)
 			c.leaveUnchecked(c.label(after.Name), "it now counts in "+b.Name)
 		default:
 			c.compareCost(before, after, b)
 			if was, _ := c.world.policy.Bucket(b.Name); was.Shadow {
-				c.checkEndOfShadow(before, after, was, b)
+				c.reviewEndOfShadow(before, after, was, b)
 			} else if !containsAll(neededParts(was), neededParts(b)) {
-				c.checkKey(before, after, b)
+				c.reviewKey(before, after, b)
 			}
 		}
 	}
@@ -161,8 +161,8 @@ func neverInGlobal(r *policy.Route) bool {
 	return len(r.Buckets) == 0 || len(certainBuckets(r)) > 0
 }
 
-// checkKey notes the parts of a bucket's key that valid requests of a route may lack today.
-func (c *fileComparison) checkKey(before, r *policy.Route, b *policy.Bucket) {
+// reviewKey notes the parts of a bucket's key that valid requests of a route may lack today.
+func (c *fileComparison) reviewKey(before, r *policy.Route, b *policy.Bucket) {
 	if b.Shadow { // it skips requests that lack its key
 		return
 	}

@@ -8,7 +8,7 @@ import (
 
 // IsHarmless reports whether nobody is or may be locked out, no override becomes inert, and no bucket begins anew.
 func (e *Effect) IsHarmless() bool {
-	return e.LockedOut+len(e.Unchecked)+len(e.Incomplete)+len(e.Anew) == 0 && e.Inert == nil
+	return e.LockedOut+len(e.Unchecked)+len(e.Incomplete)+len(e.Refills) == 0 && e.Inert == nil
 }
 
 // Add adds the effect of a further list of overrides, which has other subjects. It keeps the changes that lock out or free.

@@ -103,7 +103,7 @@ func TestPreviewSaysWhenAPeriodWouldEndEarly(t *testing.T) {
 	})
 }
 
-func TestPreviewDoubtsWhatRequestsMayLackOrBring(t *testing.T) {
+func TestPreviewWarnsOfWhatRequestsMayLackOrBring(t *testing.T) {
 	const rules = "  m: {limit: 5, period: month, key: [account]%s}\n%sroutes: {GET /:org: [m%s]}"
 	limitertest.WithBuckets(t, fmt.Sprintf(rules, "", "", ""), func(t *testing.T, s *limitertest.Nodes) {
 		e := previewPolicy(s, fmt.Sprintf(rules, ", report: true", "", ""))

@@ -113,13 +113,13 @@ func refundKeys(s *Sketch, class Class, keys int, now, life int64) {
 }
 
 // The table has 6,790 places. With one row for each credit, it would lose dozens of these.
-func TestTableWithRoomDisplacesNoCredit(t *testing.T) {
+func TestTableWithCapacityDisplacesNoCredit(t *testing.T) {
 	s := sized(1 << 20)
 	refundKeys(s, hourly(5), 3400, start, hour)
 	equal(t, "forgotten refunds", s.Errors(start).ForgottenRefunds, 0)
 }
 
-func TestCreditsOfDroppedSheetsAreDisplacedFirst(t *testing.T) {
+func TestCreditsOfDroppedGridsAreDisplacedFirst(t *testing.T) {
 	const minute = int64(time.Minute)
 	s, class, brief := sized(1<<20), hourly(5), NewClass(GroupOf(2, time.Minute), 5, 5)
 	s.Add(class, 1, 4, start, hour)
@@ -155,7 +155,7 @@ func TestFloodWithoutRefundsDisplacesNoCredit(t *testing.T) {
 	equal(t, "units", unitsOf(s, class, 1), 0)
 }
 
-func TestCreditEndsWithItsSheet(t *testing.T) {
+func TestCreditEndsWithItsGrid(t *testing.T) {
 	for name, drop := range map[string]func(*Sketch){
 		"sweep":  func(s *Sketch) { s.Sweep(start + hour) },
 		"forget": func(s *Sketch) { s.Forget(time.Hour) },

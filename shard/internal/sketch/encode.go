@@ -7,11 +7,11 @@ import (
 	"slices"
 )
 
-// head is the encoded form of the fields of a [sheet]. Words is the number of words that follow it.
+// gridHeader is the encoded form of the fields of a [sheet]. Words is the number of words that follow it.
 //
 // The encoded sheets follow each other up to the end of the data. Each is its head, and then its words. All integers are
 // big-endian. A supplement may come before them, see supplement.go.
-type head struct {
+type gridHeader struct {
 	Group  Group
 	Bits   uint8
 	Limit  uint32
@@ -33,26 +33,26 @@ var errMalformed = errors.New("malformed sheet")
 
 // TakeChanged reports whether a sheet has counted or given back units since the last call.
 func (s *Sketch) TakeChanged() (changed bool) {
-	for _, h := range s.all() {
-		changed = h.changed.Swap(false) || changed
+	for _, g := range s.all() {
+		changed = g.changed.Swap(false) || changed
 	}
 	return changed
 }
 
 // Encode writes the sheets and their credits. It may miss concurrent changes, but no unit that was counted before the call.
 func (s *Sketch) Encode(w io.Writer) error {
-	sheets := s.all()
+	grids := s.all()
 	// The credits are read before the cells. A later credit could be for units that the saved cells lack.
-	if err := encodeSupplement(w, sheets); err != nil {
+	if err := encodeSupplement(w, grids); err != nil {
 		return err
 	}
 	var buffer []byte
-	for _, h := range sheets {
-		d := head{h.group, h.bits, h.limit.Load(), h.step, h.until, h.needed.Load(), h.salt, int64(len(h.words))}
+	for _, g := range grids {
+		d := gridHeader{g.group, g.bits, g.limit.Load(), g.step, g.until, g.neededUntil.Load(), g.salt, int64(len(g.words))}
 		if err := binary.Write(w, binary.BigEndian, d); err != nil {
 			return err
 		}
-		for chunk := range slices.Chunk(h.words, chunkWords) {
+		for chunk := range slices.Chunk(g.words, chunkWords) {
 			buffer = buffer[:0]
 			for i := range chunk {
 				buffer = binary.BigEndian.AppendUint64(buffer, chunk[i].Load())
@@ -69,44 +69,44 @@ func (s *Sketch) Encode(w io.Writer) error {
 // error it has changed nothing.
 func (s *Sketch) Decode(r io.Reader, size, shift int64) error {
 	rest := &io.LimitedReader{R: r, N: size}
-	var sheets []*sheet
+	var grids []*grid
 	var extra supplement
-	for rest.N > 0 && len(sheets) < maxSheets {
-		h, err := decodeSheet(rest)
+	for rest.N > 0 && len(grids) < maxGrids {
+		g, err := decodeGrid(rest)
 		if err != nil {
 			return err
 		}
-		if h.group == supplementGroup {
-			if err := extra.read(h.words); err != nil {
+		if g.group == supplementGroup {
+			if err := extra.read(g.words); err != nil {
 				return err
 			}
 			continue
 		}
-		h.until += shift
-		h.needed.Add(shift)
-		s.resumeGrowth(h)
-		sheets = append(sheets, h)
+		g.until += shift
+		g.neededUntil.Add(shift)
+		s.resumeGrowth(g)
+		grids = append(grids, g)
 	}
-	extra.complete(sheets, newCreditTable(s.creditWords))
+	extra.complete(grids, newCreditTable(s.creditWords))
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.publish(sheets)
+	s.publish(grids)
 	return nil
 }
 
-func decodeSheet(r *io.LimitedReader) (*sheet, error) {
-	var d head
+func decodeGrid(r *io.LimitedReader) (*grid, error) {
+	var d gridHeader
 	if err := binary.Read(r, binary.BigEndian, &d); err != nil {
 		return nil, err
 	}
 	if d.Bits < 1 || d.Bits > maxBits || d.Words < 1 || d.Words > r.N/8 {
 		return nil, errMalformed
 	}
-	h := newSheet(Class{Group: d.Group, bits: d.Bits, limit: d.Limit}, d.Step, d.Until, d.Words)
-	h.salt = d.Salt
-	h.needed.Store(d.Needed)
+	g := newGrid(Class{Group: d.Group, bits: d.Bits, limit: d.Limit}, d.Step, d.Until, d.Words)
+	g.salt = d.Salt
+	g.neededUntil.Store(d.Needed)
 	buffer := make([]byte, 8*min(d.Words, chunkWords))
-	for chunk := range slices.Chunk(h.words, chunkWords) {
+	for chunk := range slices.Chunk(g.words, chunkWords) {
 		if _, err := io.ReadFull(r, buffer[:8*len(chunk)]); err != nil {
 			return nil, err
 		}
@@ -114,5 +114,5 @@ func decodeSheet(r *io.LimitedReader) (*sheet, error) {
 			chunk[i].Store(binary.BigEndian.Uint64(buffer[8*i:]))
 		}
 	}
-	return h, nil
+	return g, nil
 }

@@ -19,8 +19,8 @@ func TestGroupsAndWidthsAreThoseOfFiles(t *testing.T) {
 	for most, want := range map[int64]string{
 		1: "1 1", 3: "2 2", 5: "3 4", 15: "4 4", 16: "5 8", 1000: "10 16", 1 << 16: "17 32", 1 << 32: "33 64",
 	} {
-		h := newSheet(NewClass(Group{}, 1, most), 0, 0, 1)
-		equal(t, fmt.Sprint("bits and width up to ", most), fmt.Sprint(h.bits, h.width), want)
+		g := newGrid(NewClass(Group{}, 1, most), 0, 0, 1)
+		equal(t, fmt.Sprint("bits and width up to ", most), fmt.Sprint(g.bits, g.width), want)
 	}
 }
 
@@ -30,13 +30,13 @@ func TestCellsAreThoseOfFiles(t *testing.T) {
 		5:       "855:20 383:24 459:36",
 		1 << 32: "855:0 383:0 459:0",
 	} {
-		h := newSheet(NewClass(Group{}, 1, most), 0, 0, 1000)
-		h.salt = 0x0123456789abcdef
+		g := newGrid(NewClass(Group{}, 1, most), 0, 0, 1000)
+		g.salt = 0x0123456789abcdef
 		var places []string
 		for n := range uint64(cellsOfKey) {
-			word, shift := h.cell(0xfedcba9876543211, n)
-			for i := range h.words {
-				if word == &h.words[i] {
+			word, shift := g.cell(0xfedcba9876543211, n)
+			for i := range g.words {
+				if word == &g.words[i] {
 					places = append(places, fmt.Sprint(i, ":", shift))
 				}
 			}
@@ -51,7 +51,7 @@ const (
 	savedSupplement = `fe00 01 00000001 0000000000000000 0000000000000000 0000000000000000 0000000000000000 0000000000000012
 		0000000000000001 EMPTY 0123456789abcdee 0123450000000002
 		0123456789abcdef 0000000000000001 0000000000000000`
-	savedSheet = `012a 03 00000007 0000010000000000 1886760000000000 188675981eb2a000 0123456789abcdef 0000000000000002
+	savedGrid = `012a 03 00000007 0000010000000000 1886760000000000 188675981eb2a000 0123456789abcdef 0000000000000002
 		0000000005000000 0050500000000000`
 )
 
@@ -69,14 +69,14 @@ func decoded(t *testing.T, data []byte) *Sketch {
 }
 
 func TestPartsAndLayoutsAreThoseOfFiles(t *testing.T) {
-	equal(t, "layouts", [...]int{foreignLayout, plainLayout, spilledLayout}, [...]int{0, 1, 2})
-	h := newSheet(hourly(1), 0, 0, 1000)
-	h.salt = 0x0123456789abcdef
-	h.credits = newCreditTable(0)
-	h.add(hourly(1), 0xfedcba9876543211, 100)
+	equal(t, "layouts", [...]int{legacyLayout, plainLayout, spilledLayout}, [...]int{0, 1, 2})
+	g := newGrid(hourly(1), 0, 0, 1000)
+	g.salt = 0x0123456789abcdef
+	g.credits = newCreditTable(0)
+	g.add(hourly(1), 0xfedcba9876543211, 100)
 	var used []int
-	for i := range h.words {
-		if h.words[i].Load() != 0 {
+	for i := range g.words {
+		if g.words[i].Load() != 0 {
 			used = append(used, i)
 		}
 	}
@@ -86,27 +86,27 @@ func TestPartsAndLayoutsAreThoseOfFiles(t *testing.T) {
 
 func TestEncodingIsThatOfFiles(t *testing.T) {
 	s, class := sized(0), hourly(7)
-	h := newSheet(class, class.step(hour), 0x1886760000000000, 2)
-	h.salt = 0x0123456789abcdef
-	h.credits = &creditTable{size: 1}
-	s.publish([]*sheet{h})
+	g := newGrid(class, class.step(hour), 0x1886760000000000, 2)
+	g.salt = 0x0123456789abcdef
+	g.credits = &creditTable{size: 1}
+	s.publish([]*grid{g})
 	s.Add(class, 1, 5, start, hour)
 	s.Refund(class, 1, 2, start)
 	var saved bytes.Buffer
 	equal(t, "encoding", s.Encode(&saved), nil)
-	file := fromHex(t, savedSupplement+savedSheet)
+	file := fromHex(t, savedSupplement+savedGrid)
 	equal(t, "the file", hex.EncodeToString(saved.Bytes()), hex.EncodeToString(file))
 	equal(t, "its units", unitsOf(decoded(t, file), class, 1), 3)
 }
 
 // A release without credits writes no supplement, and may have clipped any count.
 func TestFileWithoutSupplementIsOnlyStricter(t *testing.T) {
-	s, class := decoded(t, fromHex(t, savedSheet)), hourly(7)
+	s, class := decoded(t, fromHex(t, savedGrid)), hourly(7)
 	equal(t, "units", unitsOf(s, class, 1), 5)
 	s.Refund(class, 1, 1, start)
 	equal(t, "after a refund", unitsOf(s, class, 1), 4)
 
-	full := decoded(t, fromHex(t, strings.Replace(savedSheet, "05000000 00505", "07000000 00707", 1)))
+	full := decoded(t, fromHex(t, strings.Replace(savedGrid, "05000000 00505", "07000000 00707", 1)))
 	for name, s := range map[string]*Sketch{"at once": full, "after a restart": restarted(t, full, 0)} {
 		s.Refund(class, 1, 1, start)
 		equal(t, "a refund of the highest count, "+name, unitsOf(s, class, 1), 7)
@@ -114,27 +114,27 @@ func TestFileWithoutSupplementIsOnlyStricter(t *testing.T) {
 }
 
 // A release without credits takes the supplement for a sheet, and ignores whatever follows the most sheets that it can have.
-func TestSupplementNeverDisplacesASheet(t *testing.T) {
+func TestSupplementNeverDisplacesAGrid(t *testing.T) {
 	s := sized(0)
-	for n := range maxSheets {
+	for n := range maxGrids {
 		s.Add(NewClass(Group{uint8(n % 128), uint8(n / 128)}, 1, 1), 1, 1, start, hour)
-		if n < maxSheets-2 {
+		if n < maxGrids-2 {
 			continue
 		}
 		var saved bytes.Buffer
 		equal(t, "encoding", s.Encode(&saved), nil)
 		heads := 0
 		for ; saved.Len() > 0; heads++ {
-			var d head
+			var d gridHeader
 			equal(t, "reading", binary.Read(&saved, binary.BigEndian, &d), nil)
 			saved.Next(8 * int(d.Words))
 		}
-		equal(t, fmt.Sprint("heads for ", n+1, " sheets"), heads, maxSheets)
+		equal(t, fmt.Sprint("heads for ", n+1, " sheets"), heads, maxGrids)
 	}
 }
 
 func TestMalformedSupplementLoadsNothing(t *testing.T) {
-	data := fromHex(t, strings.Replace(savedSupplement, "0000000000000001 EMPTY", "0000000000000010 EMPTY", 1)+savedSheet)
+	data := fromHex(t, strings.Replace(savedSupplement, "0000000000000001 EMPTY", "0000000000000010 EMPTY", 1)+savedGrid)
 	s := sized(0)
 	equal(t, "error", s.Decode(bytes.NewReader(data), int64(len(data)), 0), errMalformed)
 	equal(t, "idle", s.Idle(), true)
@@ -142,7 +142,7 @@ func TestMalformedSupplementLoadsNothing(t *testing.T) {
 
 // The sheet of that release is full at a limit of 7, so it could not tell a key's seventh unit from a clipped count.
 func TestNewUnitsBesideAFileWithoutSupplementAreRefunded(t *testing.T) {
-	s, class := decoded(t, fromHex(t, savedSheet)), hourly(7)
+	s, class := decoded(t, fromHex(t, savedGrid)), hourly(7)
 	for range 9 {
 		s.Add(class, 1, 2, start, hour)
 		s.Refund(class, 1, 2, start)

@@ -13,11 +13,11 @@ type Errors struct {
 // Errors measures how far the sketch counts too much, by reading the counts of a sample of unused keys.
 func (s *Sketch) Errors(now int64) (worst Errors) {
 	tried := make(map[Class]bool)
-	for _, h := range s.all() {
-		if h.needed.Load() > now {
-			worst.ForgottenRefunds += int64(h.displacedCredits.Load())
+	for _, g := range s.all() {
+		if g.neededUntil.Load() > now {
+			worst.ForgottenRefunds += int64(g.displacedCredits.Load())
 		}
-		class := Class{Group: h.group, bits: h.bits, limit: h.limit.Load()}
+		class := Class{Group: g.group, bits: g.bits, limit: g.limit.Load()}
 		if tried[class] {
 			continue
 		}

@@ -7,8 +7,8 @@ import "slices"
 // the free memory, if n other large sheets exist. So sheets need no plan, and quiet classes leave the memory to a flooded one.
 
 const (
-	// smallSheets is how many small sheets come before a large one.
-	smallSheets = 2
+	// smallGrids is how many small sheets come before a large one.
+	smallGrids = 2
 	// minWords is the least size of a sheet, even if no memory is free.
 	minWords = 64
 
@@ -21,20 +21,20 @@ const (
 func (s *Sketch) smallWords(earlier int) int64 { return s.words / 512 << (3 * earlier) }
 
 // sizeOfNext returns the size of a new sheet for the units of a class that return at until, given all other sheets.
-func (s *Sketch) sizeOfNext(sheets []*sheet, class Class, until, now int64) (words int64, isSmall bool) {
+func (s *Sketch) sizeOfNext(grids []*grid, class Class, until, now int64) (words int64, isSmall bool) {
 	var large int64
 	var earlier int
-	for _, h := range sheets {
-		if !h.isSmall {
+	for _, g := range grids {
+		if !g.isSmall {
 			large++
 		}
-		if h.group == class.Group && h.bits == class.bits && h.until == until {
+		if g.group == class.Group && g.bits == class.bits && g.until == until {
 			earlier++
 		}
 	}
-	share := (s.words - wordsOf(sheets)) / (large + 3)
+	share := (s.words - wordsOf(grids)) / (large + 3)
 	words = max(min(share, (until-now)/wordTime), minWords)
-	if earlier >= smallSheets {
+	if earlier >= smallGrids {
 		return words, false
 	}
 	if small := s.smallWords(earlier); minWords <= small && small < words {
@@ -43,79 +43,79 @@ func (s *Sketch) sizeOfNext(sheets []*sheet, class Class, until, now int64) (wor
 	return words, false
 }
 
-// isSpent reports whether a sheet should get no further units. A foreign one could not refund them all. In a small one, unused keys
+// isSaturated reports whether a sheet should get no further units. A foreign one could not refund them all. In a small one, unused keys
 // would soon seem used once a quarter of its cells are in use, or their mean is a fortieth of the limit.
-func (h *sheet) isSpent() bool {
-	if h.isForeign {
+func (g *grid) isSaturated() bool {
+	if g.isLegacy {
 		return true
 	}
-	if !h.isSmall {
+	if !g.isSmall {
 		return false
 	}
-	cells := float64(len(h.words) * 64 / int(h.width))
-	return 4*float64(h.usedCells.Load()) >= cells || 40*float64(h.sumOfCells.Load()) >= cells*float64(h.limit.Load())
+	cells := float64(len(g.words) * 64 / int(g.width))
+	return 4*float64(g.usedCells.Load()) >= cells || 40*float64(g.sumOfCells.Load()) >= cells*float64(g.limit.Load())
 }
 
 // noteRise notes that a cell of a small sheet has risen.
-func (h *sheet) noteRise(from, to uint64) {
-	if !h.isSmall {
+func (g *grid) noteRise(from, to uint64) {
+	if !g.isSmall {
 		return
 	}
 	if from == 0 {
-		h.usedCells.Add(1)
+		g.usedCells.Add(1)
 	}
-	h.sumOfCells.Add(to - from)
+	g.sumOfCells.Add(to - from)
 }
 
 // resumeGrowth finds out from the size and the cells of a decoded sheet whether it is small, and how far it is spent.
-func (s *Sketch) resumeGrowth(h *sheet) {
-	h.isSmall = int64(len(h.words)) <= s.smallWords(smallSheets-1)
-	if !h.isSmall {
+func (s *Sketch) resumeGrowth(g *grid) {
+	g.isSmall = int64(len(g.words)) <= s.smallWords(smallGrids-1)
+	if !g.isSmall {
 		return
 	}
-	for i := range h.words {
-		for w := h.words[i].Load(); w != 0; w >>= h.width {
-			if cell := w & h.mask(); cell > 0 {
-				h.noteRise(0, cell)
+	for i := range g.words {
+		for w := g.words[i].Load(); w != 0; w >>= g.width {
+			if cell := w & g.mask(); cell > 0 {
+				g.noteRise(0, cell)
 			}
 		}
 	}
 }
 
 // find returns a sheet that takes units with that life, or nil. It returns a spent one only if there is no other.
-func (s *Sketch) find(class Class, now, life int64) (found *sheet) {
-	for _, h := range s.load()[class.Group] {
-		late := h.until - (now + life)
-		if h.bits != class.bits || late <= 0 || late > class.step(life) {
+func (s *Sketch) find(class Class, now, life int64) (found *grid) {
+	for _, g := range s.load()[class.Group] {
+		late := g.until - (now + life)
+		if g.bits != class.bits || late <= 0 || late > class.step(life) {
 			continue
 		}
-		if !h.isSpent() {
-			return h
+		if !g.isSaturated() {
+			return g
 		}
-		found = h
+		found = g
 	}
 	return found
 }
 
 // open returns a sheet that is not spent, and makes one if necessary. If there are too many sheets, it returns what find does.
-func (s *Sketch) open(class Class, now, life int64) *sheet {
+func (s *Sketch) open(class Class, now, life int64) *grid {
 	s.Sweep(now)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	sheets := s.all()
-	if h := s.find(class, now, life); h.takesUnits() || len(sheets) >= maxSheets {
-		return h
+	grids := s.all()
+	if g := s.find(class, now, life); g.takesUnits() || len(grids) >= maxGrids {
+		return g
 	}
 	step := class.step(life)
 	until := (now+life)/step*step + step
-	words, isSmall := s.sizeOfNext(sheets, class, until, now)
-	h := newSheet(class, step, until, words)
-	h.isSmall = isSmall
-	h.credits = s.creditsOf(sheets)
-	h.needed.Store(now + life)
-	s.publish(slices.Insert(sheets, 0, h))
-	return h
+	words, isSmall := s.sizeOfNext(grids, class, until, now)
+	g := newGrid(class, step, until, words)
+	g.isSmall = isSmall
+	g.credits = s.creditsOf(grids)
+	g.neededUntil.Store(now + life)
+	s.publish(slices.Insert(grids, 0, g))
+	return g
 }
 
 // takesUnits reports whether the sheet exists, and is not spent.
-func (h *sheet) takesUnits() bool { return h != nil && !h.isSpent() }
+func (g *grid) takesUnits() bool { return g != nil && !g.isSaturated() }

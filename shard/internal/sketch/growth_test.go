@@ -12,8 +12,8 @@ const mebiWord = 9 << 20 // the size of a sketch whose sheets have 1<<20 words
 // sizesOf returns the words of a class's sheets, the oldest first.
 func sizesOf(s *Sketch, class Class) string {
 	var sizes []int
-	for _, h := range slices.Backward(s.load()[class.Group]) {
-		sizes = append(sizes, len(h.words))
+	for _, g := range slices.Backward(s.load()[class.Group]) {
+		sizes = append(sizes, len(g.words))
 	}
 	return fmt.Sprint(sizes)
 }
@@ -24,7 +24,7 @@ func addKeys(s *Sketch, class Class, from, to uint64) {
 	}
 }
 
-func TestSheetsGrowWithTheirLoadAlsoAcrossRestarts(t *testing.T) {
+func TestGridsGrowWithTheirLoadAlsoAcrossRestarts(t *testing.T) {
 	s, class := sized(mebiWord), hourly(5)
 	var added uint64
 	for _, step := range []struct {
@@ -54,10 +54,10 @@ func TestQuietClassesLeaveTheMemoryToAFlood(t *testing.T) {
 }
 
 // Under a high limit, the mean of the cells stays low for long, but new keys would still lose some units in each sheet.
-func TestSmallSheetsAddFewFalseUnits(t *testing.T) {
+func TestSmallGridsAddFewFalseUnits(t *testing.T) {
 	for _, limit := range []int64{1, 3, 5, 100, 100_000} {
 		s, class := sized(mebiWord), hourly(limit)
-		for keys := uint64(0); len(s.all()) <= smallSheets; keys++ {
+		for keys := uint64(0); len(s.all()) <= smallGrids; keys++ {
 			addKeys(s, class, keys, keys+1)
 		}
 		used := 0
@@ -70,10 +70,10 @@ func TestSmallSheetsAddFewFalseUnits(t *testing.T) {
 	}
 }
 
-func TestSpentSheetGoesOnIfThereAreTooManyOthers(t *testing.T) {
+func TestSpentGridGoesOnIfThereAreTooManyOthers(t *testing.T) {
 	s, class := sized(mebiWord), hourly(5)
 	addKeys(s, class, 0, 1)
-	for n := 0; len(s.all()) < maxSheets; n++ {
+	for n := 0; len(s.all()) < maxGrids; n++ {
 		s.Add(NewClass(Group{uint8(n), uint8(n >> 8)}, 1, 1), 1, 1, start, hour)
 	}
 	addKeys(s, class, 1, 5000)

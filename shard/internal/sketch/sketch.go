@@ -21,10 +21,10 @@ import (
 )
 
 const (
-	maxSheets = 1024
+	maxGrids = 1024
 
-	// creditShare is the part of the memory that belongs to the credits: one in so many.
-	creditShare = 9
+	// creditDivisor is the part of the memory that belongs to the credits: one in so many.
+	creditDivisor = 9
 )
 
 // Group names the keys that share sheets. A flood in one group leaves the counts of the others alone. Files hold its
@@ -80,11 +80,11 @@ type Sketch struct {
 
 // groups has the sheets of each group, the latest first. Of those that end together, the newest is first. It never
 // changes once it is published.
-type groups map[Group][]*sheet
+type groups map[Group][]*grid
 
 // SetSize sets about how many bytes the sketch takes at most. It takes none while it is idle. Call it before any other method.
 func (s *Sketch) SetSize(bytes int64) {
-	s.creditWords = bytes / 8 / creditShare
+	s.creditWords = bytes / 8 / creditDivisor
 	s.words = bytes/8 - s.creditWords
 }
 
@@ -114,19 +114,19 @@ func (s *Sketch) load() groups {
 }
 
 // all returns the sheets of all groups.
-func (s *Sketch) all() []*sheet { return slices.Concat(slices.Collect(maps.Values(s.load()))...) }
+func (s *Sketch) all() []*grid { return slices.Concat(slices.Collect(maps.Values(s.load()))...) }
 
 // Count returns the units of a key that return after an instant, and when at most so many of them are left, or 0 if that is so
 // already. They include those that were counted under a lower limit. Those of much higher limits are left out, or a flood of
 // high costs would exhaust all small limits.
 func (s *Sketch) Count(class Class, key uint64, after, most int64) (units, until int64) {
-	for _, h := range s.load()[class.Group] {
-		if !h.countsFor(class, after) {
+	for _, g := range s.load()[class.Group] {
+		if !g.countsFor(class, after) {
 			continue
 		}
-		units += int64(h.units(key))
+		units += int64(g.units(key))
 		if units > most {
-			until = max(until, h.until)
+			until = max(until, g.until)
 		}
 	}
 	return units, until
@@ -135,21 +135,21 @@ func (s *Sketch) Count(class Class, key uint64, after, most int64) (units, until
 // Add counts units of a key for at least life, and longer by at most half of life or of the window. It reports false if
 // that needs a new sheet, and there are too many.
 func (s *Sketch) Add(class Class, key uint64, units, now, life int64) bool {
-	h := s.find(class, now, life)
-	if !h.takesUnits() {
-		h = s.open(class, now, life)
+	g := s.find(class, now, life)
+	if !g.takesUnits() {
+		g = s.open(class, now, life)
 	}
-	if h == nil {
+	if g == nil {
 		return false
 	}
-	h.add(class, key, uint64(units))
-	h.note(class.limit, now+life)
+	g.add(class, key, uint64(units))
+	g.noteUnits(class.limit, now+life)
 	return true
 }
 
 // Accepts reports whether Add would count.
 func (s *Sketch) Accepts(class Class, now, life int64) bool {
-	return s.find(class, now, life) != nil || len(s.all()) < maxSheets
+	return s.find(class, now, life) != nil || len(s.all()) < maxGrids
 }
 
 // step returns the time between the ends of two sheets. It is a power of two, so that all lives share few sheets.
@@ -158,60 +158,60 @@ func (g Group) step(life int64) int64 {
 }
 
 // creditsOf returns the credits that the sheets share, or new ones if there is no sheet.
-func (s *Sketch) creditsOf(sheets []*sheet) *creditTable {
-	if len(sheets) == 0 {
+func (s *Sketch) creditsOf(grids []*grid) *creditTable {
+	if len(grids) == 0 {
 		return newCreditTable(s.creditWords)
 	}
-	return sheets[0].credits
+	return grids[0].credits
 }
 
-func wordsOf(sheets []*sheet) (words int64) {
-	for _, h := range sheets {
-		words += int64(len(h.words))
+func wordsOf(grids []*grid) (words int64) {
+	for _, g := range grids {
+		words += int64(len(g.words))
 	}
 	return words
 }
 
 // Sweep frees the sheets whose units have all had their life.
 func (s *Sketch) Sweep(now int64) {
-	s.drop(func(h *sheet) bool { return h.needed.Load() <= now })
+	s.drop(func(g *grid) bool { return g.neededUntil.Load() <= now })
 }
 
 // Forget drops the sheets for windows or lives of about that length, or longer.
 func (s *Sketch) Forget(length time.Duration) {
 	least := Group{}.step(int64(length))
-	s.drop(func(h *sheet) bool { return h.step >= least })
+	s.drop(func(g *grid) bool { return g.step >= least })
 }
 
-func (s *Sketch) drop(isOver func(*sheet) bool) {
+func (s *Sketch) drop(isOver func(*grid) bool) {
 	if s.Idle() {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if sheets := s.all(); slices.ContainsFunc(sheets, isOver) {
-		s.publish(slices.DeleteFunc(sheets, isOver))
+	if grids := s.all(); slices.ContainsFunc(grids, isOver) {
+		s.publish(slices.DeleteFunc(grids, isOver))
 	}
 }
 
 // publish replaces all sheets. The caller must hold mu.
-func (s *Sketch) publish(sheets []*sheet) {
-	if len(sheets) == 0 {
+func (s *Sketch) publish(grids []*grid) {
+	if len(grids) == 0 {
 		s.groups.Store(nil)
 		return
 	}
-	slices.SortStableFunc(sheets, func(a, b *sheet) int { return cmp.Compare(b.until, a.until) })
-	sheets[0].credits.serve(sheets)
+	slices.SortStableFunc(grids, func(a, b *grid) int { return cmp.Compare(b.until, a.until) })
+	grids[0].credits.setGrids(grids)
 	next := make(groups)
-	for _, h := range sheets {
-		next[h.group] = append(next[h.group], h)
+	for _, g := range grids {
+		next[g.group] = append(next[g.group], g)
 	}
 	s.groups.Store(&next)
 }
 
 // Bytes returns the memory that the sheets and their credits take.
 func (s *Sketch) Bytes() int64 {
-	sheets := s.all()
-	rows := s.creditsOf(sheets).allRows()
-	return 8 * (wordsOf(sheets) + int64(len(rows))*rowWords)
+	grids := s.all()
+	rows := s.creditsOf(grids).allRows()
+	return 8 * (wordsOf(grids) + int64(len(rows))*rowWords)
 }

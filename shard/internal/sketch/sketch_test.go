@@ -47,9 +47,9 @@ func TestNoUnitIsMissingAndMemoryIsFixed(t *testing.T) {
 	})
 }
 
-func TestNumberOfSheetsHasABound(t *testing.T) {
+func TestNumberOfGridsHasABound(t *testing.T) {
 	s, counted := sized(0), 0
-	for n := range maxSheets + 10 {
+	for n := range maxGrids + 10 {
 		class := NewClass(Group{uint8(n), uint8(n >> 8)}, 1, 1)
 		if accepts := s.Accepts(class, start, 1e9); accepts != s.Add(class, 1, 1, start, 1e9) {
 			t.Fatalf("sheet %d: Accepts says %t", n, accepts)
@@ -57,7 +57,7 @@ func TestNumberOfSheetsHasABound(t *testing.T) {
 			counted++
 		}
 	}
-	if counted != maxSheets {
+	if counted != maxGrids {
 		t.Errorf("%d sheets", counted)
 	}
 }

@@ -21,12 +21,12 @@ const (
 	maxCreditUnits = 1<<unitBits - 1
 )
 
-// sheetID tells the credits of a sheet from those of others. It is random, so two sheets may share one. That would only make the
+// gridID tells the credits of a sheet from those of others. It is random, so two sheets may share one. That would only make the
 // table keep the credits of the first until the second is dropped.
-type sheetID uint32
+type gridID uint32
 
 // id returns the highest bits of the salt. Files hold the result.
-func (h *sheet) id() sheetID { return sheetID(h.salt >> unitBits) }
+func (g *grid) id() gridID { return gridID(g.salt >> unitBits) }
 
 // credit is what one key has given back in one sheet. Files hold both fields. The zero credit is an empty place.
 type credit struct {
@@ -36,12 +36,12 @@ type credit struct {
 	value uint64
 }
 
-func newCredit(tag uint64, id sheetID, units uint64) credit {
+func newCredit(tag uint64, id gridID, units uint64) credit {
 	return credit{tag, uint64(id)<<unitBits | min(units, maxCreditUnits)}
 }
 
-func (c credit) units() uint64    { return c.value & maxCreditUnits }
-func (c credit) sheetID() sheetID { return sheetID(c.value >> unitBits) }
+func (c credit) units() uint64  { return c.value & maxCreditUnits }
+func (c credit) gridID() gridID { return gridID(c.value >> unitBits) }
 
 // creditRow holds some credits. The one that has changed last comes first, and a further one displaces the last.
 type creditRow struct {
@@ -49,15 +49,15 @@ type creditRow struct {
 	credits [creditsInRow]credit
 }
 
-// sheetsByID has the sheets of a sketch. It never changes once it is published.
-type sheetsByID map[sheetID]*sheet
+// gridsByID has the sheets of a sketch. It never changes once it is published.
+type gridsByID map[gridID]*grid
 
 // creditTable holds the credits of all sheets of a sketch. Only the sheets refer to it, so it is freed with the last of them.
 type creditTable struct {
 	// size is the number of rows that the first credit allocates.
 	size int
-	// sheets has the sheets that exist, so that the credits of all others count as empty. [creditTable.serve] sets it.
-	sheets atomic.Pointer[sheetsByID]
+	// grids has the sheets that exist, so that the credits of all others count as empty. [creditTable.serve] sets it.
+	grids atomic.Pointer[gridsByID]
 
 	allocation sync.Once
 	// rows is nil until the first credit.
@@ -69,13 +69,13 @@ func newCreditTable(words int64) *creditTable {
 	return &creditTable{size: int(max(words/rowWords, minRows))}
 }
 
-// serve tells the table which sheets exist. Call it before any of them gets a credit.
-func (t *creditTable) serve(sheets []*sheet) {
-	byID := make(sheetsByID, len(sheets))
-	for _, h := range sheets {
-		byID[h.id()] = h
+// setGrids tells the table which sheets exist. Call it before any of them gets a credit.
+func (t *creditTable) setGrids(grids []*grid) {
+	byID := make(gridsByID, len(grids))
+	for _, g := range grids {
+		byID[g.id()] = g
 	}
-	t.sheets.Store(&byID)
+	t.grids.Store(&byID)
 }
 
 // allRows returns the rows. There are none before the first credit.
@@ -120,17 +120,17 @@ func (t *creditTable) setPreferably(c credit, preferred *creditRow) {
 	if first.replace(c) || second.replace(c) || c.units() == 0 {
 		return
 	}
-	sheets := *t.sheets.Load()
+	grids := *t.grids.Load()
 	row := first
 	switch {
 	case preferred == first || preferred == second:
 		row = preferred
-	case second.sweep(sheets) < first.sweep(sheets):
+	case second.sweep(grids) < first.sweep(grids):
 		row = second
 	}
 	displaced := row.insert(c)
-	if h := sheets[displaced.sheetID()]; h != nil && displaced.units() > 0 {
-		h.displacedCredits.Add(1)
+	if g := grids[displaced.gridID()]; g != nil && displaced.units() > 0 {
+		g.displacedCredits.Add(1)
 	}
 }
 
@@ -177,10 +177,10 @@ func (r *creditRow) insert(c credit) (displaced credit) {
 }
 
 // sweep removes the credits of all sheets but these, and returns how many credits are left.
-func (r *creditRow) sweep(sheets sheetsByID) int {
+func (r *creditRow) sweep(grids gridsByID) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	isVoid := func(c credit) bool { return c.units() == 0 || sheets[c.sheetID()] == nil }
+	isVoid := func(c credit) bool { return c.units() == 0 || grids[c.gridID()] == nil }
 	return len(slices.DeleteFunc(r.credits[:], isVoid)) // that also empties the places at the end
 }
 

@@ -23,29 +23,29 @@ const (
 	byOperator asker = true  // a purge, which also works while members are away
 )
 
-// doubts remembers when a count of 0 could last be false. A doubt is any reason to fear that: a member joins, is away, is slow or
+// disturbances remembers when a count of 0 could last be false. A doubt is any reason to fear that: a member joins, is away, is slow or
 // has a bad file, or counts are lost, dropped or being restored. During a doubt, a customer's name can look unused.
-type doubts struct {
+type disturbances struct {
 	mu   sync.Mutex // mu protects the fields below.
 	view *ring.View // view is the view at the last call of viewHasChanged, or nil before the first.
 	last time.Time  // last is when the node last found a doubt, by time.Now. It is zero if the node has found none.
 }
 
-// raise notes that there is a doubt now.
-func (d *doubts) raise() {
+// note notes that there is a doubt now.
+func (d *disturbances) note() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.last = time.Now()
 }
 
-func (d *doubts) latest() time.Time {
+func (d *disturbances) latest() time.Time {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.last
 }
 
 // viewHasChanged reports whether the last call had another view, or there was none.
-func (d *doubts) viewHasChanged(view *ring.View) bool {
+func (d *disturbances) viewHasChanged(view *ring.View) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	before := d.view
@@ -53,20 +53,20 @@ func (d *doubts) viewHasChanged(view *ring.View) bool {
 	return view != before
 }
 
-// doubtZeros returns why a count of 0 may be false, or "" if it can be trusted. Ask it before and after reading counts.
+// whyZerosMayBeFalse returns why a count of 0 may be false, or "" if it can be trusted. Ask it before and after reading counts.
 //
 // A node trusts a 0 only if no member has given cause for doubt for mergeTime. An operator is held back only by counts
 // that are known to be missing. That is safe, because a removed name waits at each node until that node trusts its 0.
-func (e *Engine) doubtZeros(ctx context.Context, who asker) (why string) {
+func (e *Engine) whyZerosMayBeFalse(ctx context.Context, who asker) (why string) {
 	if who == byOperator {
 		return missingCounts(e.Cluster.StatusOfAll(ctx))
 	}
 	if e.isUnsettled() {
 		return "counts may still be on their way"
 	}
-	why = e.askForDoubts(ctx)
+	why = e.askForDisturbances(ctx)
 	if why != "" && ctx.Err() == nil { // a caller's haste says nothing about the members
-		e.doubts.raise()
+		e.disturbances.note()
 	}
 	return why
 }
@@ -75,18 +75,18 @@ func (e *Engine) doubtZeros(ctx context.Context, who asker) (why string) {
 func (e *Engine) isUnsettled() bool {
 	view := e.Cluster.View()
 	isAway := func(m ring.Member) bool { return m.State != ring.Active || e.Cluster.Circuit(m.Name) }
-	isMoving := e.doubts.viewHasChanged(view) || slices.ContainsFunc(view.Members(), isAway)
+	isMoving := e.disturbances.viewHasChanged(view) || slices.ContainsFunc(view.Members(), isAway)
 	if hasOthers := len(view.Members()) > 1; hasOthers && isMoving {
-		e.doubts.raise()
+		e.disturbances.note()
 	}
 	if e.Cluster.Alone() {
-		e.doubts.raise()
+		e.disturbances.note()
 	}
-	return time.Since(e.doubts.latest()) < mergeTime
+	return time.Since(e.disturbances.latest()) < mergeTime
 }
 
-// askForDoubts asks all members why a count of 0 may be false. It returns "" if none has a reason.
-func (e *Engine) askForDoubts(ctx context.Context) (why string) {
+// askForDisturbances asks all members why a count of 0 may be false. It returns "" if none has a reason.
+func (e *Engine) askForDisturbances(ctx context.Context) (why string) {
 	if pending, silent := e.settleDrops(ctx); pending+silent > 0 {
 		return "a count may have been dropped"
 	}

@@ -9,18 +9,18 @@ import (
 	"weir/policy"
 )
 
-// CheckName returns a [*policy.FieldError] if an operator names a customer by a value that no request has. It accepts
+// ValidateSubject returns a [*policy.FieldError] if an operator names a customer by a value that no request has. It accepts
 // a subject that has overrides, so that they can be listed and removed.
-func (sv *Service) CheckName(s Subject) error {
-	if err := sv.checkName(s); err != nil && len(sv.Overrides(s)) == 0 {
+func (sv *Service) ValidateSubject(s Subject) error {
+	if err := sv.validateSubject(s); err != nil && len(sv.Overrides(s)) == 0 {
 		return err
 	}
 	return nil
 }
 
-func (sv *Service) checkName(s Subject) *policy.FieldError {
+func (sv *Service) validateSubject(s Subject) *policy.FieldError {
 	if s.Param == apikey.Param {
-		if err := sv.CheckAPIKey(s.Value); err != nil {
+		if err := sv.ValidateAPIKey(s.Value); err != nil {
 			return err
 		}
 	}
@@ -31,9 +31,9 @@ func (sv *Service) checkName(s Subject) *policy.FieldError {
 	return nil
 }
 
-// CheckAPIKey returns an error if the node is inside a proxy that hashes keys, and a value of params.key is no hash.
+// ValidateAPIKey returns an error if the node is inside a proxy that hashes keys, and a value of params.key is no hash.
 // The value may be a live secret, so the error does not repeat it.
-func (sv *Service) CheckAPIKey(value string) *policy.FieldError {
+func (sv *Service) ValidateAPIKey(value string) *policy.FieldError {
 	if value == "" || apikey.IsHash(value) || !sv.engine.HashesKeys() {
 		return nil
 	}

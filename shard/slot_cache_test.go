@@ -70,7 +70,7 @@ func TestLongRowsEqualMapsOfTickets(t *testing.T) {
 		if got != want {
 			t.Fatalf("step %d, action %d: got %+v, want %+v", step, action, got, want)
 		}
-		mostCached = max(mostCached, table.CachedSeats(c.Fingerprint))
+		mostCached = max(mostCached, table.CachedSlots(c.Fingerprint))
 	}
 	if refusals == 0 || mostCached != limit {
 		t.Errorf("no row was full: %d refusals, and at most %d cached seats", refusals, mostCached)
@@ -112,9 +112,9 @@ func TestSweepFreesTheCacheOfALongRow(t *testing.T) {
 	for ticket := range uint64(101) {
 		q.take(ticket + 1)
 	}
-	before := q.CachedSeats(q.count)
+	before := q.CachedSlots(q.count)
 	q.Sweep(q.now)
-	if after := q.CachedSeats(q.count); before != 100 || after != 0 {
+	if after := q.CachedSlots(q.count); before != 100 || after != 0 {
 		t.Errorf("%d seats are cached before the sweep and %d after it, want 100 and 0", before, after)
 	}
 }

@@ -15,13 +15,13 @@ import (
 )
 
 const (
-	estimateWindow = int64(2 * time.Hour) // shorter ones have a reserve
-	smallCapacity  = 96
+	sketchWindow  = int64(2 * time.Hour) // shorter ones have a reserve
+	smallCapacity = 96
 )
 
 // visitor returns the check of an invented key. A period is bound to its end by request.
 func visitor(kind leaky.Kind, limit int64, key uint64) leaky.Check {
-	rule, err := leaky.NewRule(kind, limit, time.Duration(estimateWindow))
+	rule, err := leaky.NewRule(kind, limit, time.Duration(sketchWindow))
 	if err != nil {
 		panic(err)
 	}
@@ -30,7 +30,7 @@ func visitor(kind leaky.Kind, limit int64, key uint64) leaky.Check {
 
 func inPeriod(c leaky.Check, now int64) *leaky.Check {
 	if c.Rule.Traits().Calendar {
-		c.InPeriod(time.Unix(0, (now/estimateWindow+1)*estimateWindow), time.Unix(0, now))
+		c.InPeriod(time.Unix(0, (now/sketchWindow+1)*sketchWindow), time.Unix(0, now))
 	}
 	return &c
 }
@@ -94,14 +94,14 @@ func fullTable() *Table {
 func saturate(t *Table, c leaky.Check, now int64) {
 	t.room.sketch.SetSize(0) // so that a sheet has few cells
 	for key := range uint64(100_000) {
-		t.room.sketch.Add(classOf(&c), key, c.Rule.Limit(), now, estimateWindow)
+		t.room.sketch.Add(classOf(&c), key, c.Rule.Limit(), now, sketchWindow)
 	}
 }
 
 // drop drops a count that has so many units of its own, as a flood does.
 func drop(t *Table, class Class, c leaky.Check, units, now int64) {
 	fingerprint := inPeriod(c, now).Fingerprint
-	if !t.KeepEstimate(class, fingerprint, units, now) {
+	if !t.KeepInSketch(class, fingerprint, units, now) {
 		return
 	}
 	t.Set(fingerprint, 0, now)
@@ -132,12 +132,12 @@ func TestFullTableAdmitsNoMoreThanAnUnboundedOne(t *testing.T) {
 			passed := make(map[uint64][]int64)
 			now, flood := spanStart, 0
 			for step := range 200 {
-				now += random.Int64N(estimateWindow / 15)
+				now += random.Int64N(sketchWindow / 15)
 				if step%20 == 0 {
 					flood = []int{0, 0, 4, 20}[random.IntN(4)]
 				}
 				table.Sweep(now)
-				table.room.Estimates().Sweep(now)
+				table.room.Sketch().Sweep(now)
 				for range flood {
 					passes(table, visitor(kind, limit, random.Uint64()), 1, now)
 				}
@@ -167,21 +167,21 @@ func TestFullTableAdmitsNoMoreThanAnUnboundedOne(t *testing.T) {
 func exceeds(unbounded *Table, c leaky.Check, times []int64) bool {
 	now, limit := times[len(times)-1], int(c.Rule.Limit())
 	moreThan := func(units int, windows int64) bool {
-		return len(times) > units && now-times[len(times)-1-units] < windows*estimateWindow-tick
+		return len(times) > units && now-times[len(times)-1-units] < windows*sketchWindow-tick
 	}
 	switch c.Rule.Kind() {
 	case leaky.Lockout, leaky.Rolling:
 		return moreThan(limit, 1)
 	case leaky.Fixed, leaky.Quota:
-		exceedsFirstSpan := len(times) > limit && now-times[0] < estimateWindow
+		exceedsFirstSpan := len(times) > limit && now-times[0] < sketchWindow
 		return exceedsFirstSpan || moreThan(2*limit, 1) || moreThan(3*limit, 2)
 	}
 	return !request(unbounded, c, now).Allowed
 }
 
-func TestKeyWithoutRoomGetsItsLimit(t *testing.T) {
+func TestKeyWithoutCapacityGetsItsLimit(t *testing.T) {
 	for _, kind := range limitedKinds {
-		for onFull, want := range map[OnFull]int{Estimate: 5, Refuse: 0, Admit: 20} {
+		for onFull, want := range map[OnFull]int{Approximate: 5, Refuse: 0, Admit: 20} {
 			table := fullTable()
 			table.room.SetOnFull(onFull)
 			equal(t, fmt.Sprint(kind, ", ", onFull), passes(table, visitor(kind, 5, 1), 20, spanStart), want)
@@ -190,7 +190,7 @@ func TestKeyWithoutRoomGetsItsLimit(t *testing.T) {
 	}
 }
 
-func TestKeyThatGetsRoomBeginsWithItsEstimate(t *testing.T) {
+func TestKeyThatGetsCapacityBeginsWithItsApproximateCount(t *testing.T) {
 	for _, kind := range limitedKinds {
 		table, c := fullTable(), visitor(kind, 5, 1)
 		passes(table, c, 3, spanStart)
@@ -200,21 +200,21 @@ func TestKeyThatGetsRoomBeginsWithItsEstimate(t *testing.T) {
 	}
 }
 
-func TestEstimateStatesTheTrueWait(t *testing.T) {
+func TestApproximateCountStatesTheTrueWait(t *testing.T) {
 	for _, kind := range []leaky.Kind{leaky.Bucket, leaky.Quota, leaky.Lockout, leaky.Period, leaky.Fixed, leaky.Rolling} {
 		table, c := fullTable(), visitor(kind, 5, 1)
 		passes(table, c, 2, spanStart)
-		now := spanStart + estimateWindow*9/10
+		now := spanStart + sketchWindow*9/10
 		passes(table, c, 3, now)
 		free := now + int64(request(table, c, now).RetryAfter)
 		equal(t, kind.String()+", just before", passes(table, c, 9, free-1), 0)
 		want := 2
 		if kind == leaky.Period {
 			want = 5
-			equal(t, "the end of the period", free, spanStart+estimateWindow)
+			equal(t, "the end of the period", free, spanStart+sketchWindow)
 		}
 		equal(t, kind.String(), passes(table, c, 9, free), want)
-		equal(t, kind.String()+" waits at most one and a half windows", free <= spanStart+estimateWindow*3/2, true)
+		equal(t, kind.String()+" waits at most one and a half windows", free <= spanStart+sketchWindow*3/2, true)
 	}
 }
 
@@ -232,17 +232,17 @@ func TestFloodLeavesCountsAndOtherRulesAlone(t *testing.T) {
 		equal(t, kind.String()+", an account", passes(table, account, 9, spanStart), 3)
 		equal(t, kind.String()+", another window", passes(table, daily, 9, spanStart), 3)
 
-		table.estimating.Lock() // these must not wait for it
+		table.approximating.Lock() // these must not wait for it
 		equal(t, kind.String()+", a key with a count", passes(table, c, 9, spanStart), 2)
 		drain(table)
 		equal(t, kind.String()+", a rule without sheets", passes(table, visitor(leaky.Meter, 3, 5), 9, spanStart), 3)
 	}
 }
 
-func TestEstimateNeverRefusesABill(t *testing.T) {
+func TestApproximateCountNeverRefusesABilledQuota(t *testing.T) {
 	table, c := fullTable(), visitor(leaky.Period, 3, 1)
 	saturate(table, c, spanStart)
-	c.Bill = true
+	c.Billed = true
 	equal(t, "without room", passes(table, c, 9, spanStart), 9)
 	admitted, _ := table.room.TurnedAway()
 	equal(t, "uncounted", admitted, 9)
@@ -250,14 +250,14 @@ func TestEstimateNeverRefusesABill(t *testing.T) {
 	equal(t, "with room", passes(table, c, 9, spanStart), 3)
 }
 
-func TestPeriodKeepsItsEstimateOutOfALaterBill(t *testing.T) {
+func TestPeriodKeepsItsApproximateCountOutOfALaterBilledQuota(t *testing.T) {
 	table, c := fullTable(), visitor(leaky.Period, 5, 1)
 	passes(table, c, 3, spanStart)
 	drain(table)
 	passes(table, c, 9, spanStart)
 	refusal := request(table, c, spanStart)
-	equal(t, "the refusal", refusal, leaky.Result{NoRoom: true, RetryAfter: 2 * time.Hour, ResetAfter: 2 * time.Hour})
-	c.Bill = true
+	equal(t, "the refusal", refusal, leaky.Result{NoCapacity: true, RetryAfter: 2 * time.Hour, ResetAfter: 2 * time.Hour})
+	c.Billed = true
 	equal(t, "billed", c.Rule.Used(table.Peek(inPeriod(c, spanStart), spanStart)), 2)
 }
 
@@ -265,7 +265,7 @@ func TestDroppedCountKeepsItsLimit(t *testing.T) {
 	for _, kind := range []leaky.Kind{leaky.Period, leaky.Fixed} {
 		table, c := NewTable(NewRoom(smallCapacity)), visitor(kind, 5, 1)
 		passed := passes(table, c, 1, spanStart)
-		drop(table, Unmarked, c, 1, spanStart)
+		drop(table, UnknownRule, c, 1, spanStart)
 		for range 9 {
 			passed += passes(table, c, 1, spanStart)
 			drop(table, table.room.ClassOf(&c), c, 1, spanStart)
@@ -281,20 +281,20 @@ func TestCountThatIsDroppedAfterEachRestartKeepsItsLimit(t *testing.T) {
 	for range 30 {
 		passed += passes(table, c, 1, spanStart)
 		if leaky.TallyUnits(table.Get(inPeriod(c, spanStart).Fingerprint)) == 1 {
-			drop(table, Unmarked, c, 1, spanStart)
+			drop(table, UnknownRule, c, 1, spanStart)
 		}
 	}
 	equal(t, "passes", passed, 20)
 }
 
-func TestRollingKeyWithoutRoomForACellKeepsItsLimit(t *testing.T) {
+func TestRollingKeyWithoutCapacityForACellKeepsItsLimit(t *testing.T) {
 	table, c := NewTable(NewRoom(smallCapacity)), visitor(leaky.Rolling, 5, 1)
 	passes(table, c, 2, spanStart)
 	fill(table)
-	equal(t, "in a later cell", passes(table, c, 9, spanStart+estimateWindow/2), 3)
+	equal(t, "in a later cell", passes(table, c, 9, spanStart+sketchWindow/2), 3)
 }
 
-func TestEstimateStartsNoPenalty(t *testing.T) {
+func TestApproximateCountStartsNoPenalty(t *testing.T) {
 	table, c := fullTable(), visitor(leaky.Bucket, 5, 1)
 	c.Penalty = &leaky.Penalty{Fingerprint: c.Fingerprint, For: []time.Duration{time.Hour}}
 	passes(table, c, 5, spanStart)
@@ -303,7 +303,7 @@ func TestEstimateStartsNoPenalty(t *testing.T) {
 	equal(t, "penalties", table.room.PenaltiesStarted(""), 0)
 }
 
-func TestEstimateOwesOnlyBeyondTheLimit(t *testing.T) {
+func TestApproximateCountOwesOnlyBeyondTheLimit(t *testing.T) {
 	table, c := fullTable(), visitor(leaky.ShortMeter, 5, 1)
 	c.Cost = 5
 	equal(t, "at the limit", c.Rule.Owes(table.Charge(&c, spanStart)), false)
@@ -311,18 +311,18 @@ func TestEstimateOwesOnlyBeyondTheLimit(t *testing.T) {
 	equal(t, "beyond it", table.Charge(&c, spanStart).Remaining, -2)
 }
 
-func TestEstimateKeepsWaitsThatOtherRulesStart(t *testing.T) {
+func TestApproximateCountKeepsWaitsThatOtherRulesStart(t *testing.T) {
 	table := fullTable()
 	start, ask := visitor(leaky.CooldownStart, 1, 1), visitor(leaky.Cooldown, 1, 1)
 	ask.Rule, _ = leaky.NewRule(leaky.Cooldown, 1, time.Second)
 	ask.PeekOnly = true
 	equal(t, "before", table.Peek(&ask, spanStart).Flags, leaky.Flags{Allowed: true})
 	equal(t, "starts", passes(table, start, 3, spanStart), 3)
-	equal(t, "during the wait", table.Peek(&ask, spanStart+estimateWindow-1).Allowed, false)
-	equal(t, "after it", table.Peek(&ask, spanStart+estimateWindow*3/2).Allowed, true)
+	equal(t, "during the wait", table.Peek(&ask, spanStart+sketchWindow-1).Allowed, false)
+	equal(t, "after it", table.Peek(&ask, spanStart+sketchWindow*3/2).Allowed, true)
 }
 
-func TestEstimateKeepsAPause(t *testing.T) {
+func TestApproximateCountKeepsAPause(t *testing.T) {
 	table, c := fullTable(), visitor(leaky.Bucket, 5, 1)
 	pause := c
 	pause.Until = 9 * time.Hour
@@ -330,7 +330,7 @@ func TestEstimateKeepsAPause(t *testing.T) {
 	equal(t, "during the pause", passes(table, c, 9, spanStart+int64(9*time.Hour)), 0)
 }
 
-func TestGuestsHoldSlotsExactly(t *testing.T) {
+func TestOverflowSlotsHoldSlotsExactly(t *testing.T) {
 	table, c := fullTable(), visitor(leaky.Slots, 2, 1)
 	apply := func(action leaky.Action, ticket uint64, now int64) bool {
 		c.Ticket = ticket
@@ -340,25 +340,25 @@ func TestGuestsHoldSlotsExactly(t *testing.T) {
 	equal(t, "takes", fmt.Sprint(take(1, spanStart), take(1, spanStart), take(2, spanStart), take(3, spanStart)), "true true true false")
 	apply(leaky.Release, 1, spanStart)
 	equal(t, "after a release", fmt.Sprint(take(3, spanStart), take(4, spanStart)), "true false")
-	equal(t, "a renewal", apply(leaky.Renew, 2, spanStart+estimateWindow/2), true)
-	later := spanStart + estimateWindow
+	equal(t, "a renewal", apply(leaky.Renew, 2, spanStart+sketchWindow/2), true)
+	later := spanStart + sketchWindow
 	equal(t, "after one has expired", fmt.Sprint(take(5, later), take(6, later)), "true false")
-	table.Sweep(later + estimateWindow)
-	equal(t, "guests", table.room.guests.Load(), 0)
+	table.Sweep(later + sketchWindow)
+	equal(t, "guests", table.room.overflowSlots.Load(), 0)
 }
 
-func TestGuestsHaveABound(t *testing.T) {
+func TestOverflowSlotsHaveABound(t *testing.T) {
 	table, passed := fullTable(), 0
 	for key := range uint64(5000) {
 		passed += passes(table, visitor(leaky.Slots, 2, key), 1, spanStart)
 	}
 	equal(t, "guests", passed, 4096)
-	equal(t, "the share that is refused", table.room.EstimateErrors(spanStart), EstimateErrors{Inflated: 1, Exhausted: 1})
+	equal(t, "the share that is refused", table.room.SketchErrors(spanStart), SketchErrors{Inflated: 1, Exhausted: 1})
 	table.Clear()
-	equal(t, "after a hand-over", table.room.guests.Load(), 0)
+	equal(t, "after a hand-over", table.room.overflowSlots.Load(), 0)
 }
 
-func TestConcurrentEstimatesAdmitTheLimit(t *testing.T) {
+func TestConcurrentApproximateCountsAdmitTheLimit(t *testing.T) {
 	table := fullTable()
 	table.room.sketch.SetSize(1 << 28) // so that even in a small sheet no key shares all its cells
 	var passed [200]atomic.Int64
@@ -376,7 +376,7 @@ func TestConcurrentEstimatesAdmitTheLimit(t *testing.T) {
 	}
 }
 
-func TestPurgeForgetsOnlyLongEstimates(t *testing.T) {
+func TestPurgeForgetsOnlyLongApproximateCounts(t *testing.T) {
 	for _, kind := range []leaky.Kind{leaky.Bucket, leaky.Lockout, leaky.Cooldown, leaky.Fixed} {
 		table, short, daily := fullTable(), visitor(kind, 1, 1), visitor(kind, 1, 2)
 		daily.Rule, _ = leaky.NewRule(kind, 1, 24*time.Hour)
@@ -384,7 +384,7 @@ func TestPurgeForgetsOnlyLongEstimates(t *testing.T) {
 			return fmt.Sprint(passes(table, short, 2, spanStart), passes(table, daily, 2, spanStart))
 		}
 		equal(t, kind.String()+", before", both(), "1 1")
-		table.room.Estimates().Purge()
+		table.room.Sketch().Purge()
 		equal(t, kind.String()+", after", both(), "0 1")
 	}
 }
@@ -396,22 +396,22 @@ func TestFloodOfHighCostsLeavesLowerLimitsAlone(t *testing.T) {
 	equal(t, "a similar limit has no debt", request(table, visitor(leaky.Period, 40_000, 3), spanStart).Remaining, 0)
 }
 
-func TestEstimatesEndWithTheirPeriod(t *testing.T) {
+func TestApproximateCountsEndWithTheirPeriod(t *testing.T) {
 	table := fullTable()
 	passes(table, visitor(leaky.Period, 5, 1), 1, spanStart)
-	table.room.Estimates().Sweep(spanStart + estimateWindow + int64(time.Minute))
-	equal(t, "bytes", table.room.Estimates().Bytes(), 0)
+	table.room.Sketch().Sweep(spanStart + sketchWindow + int64(time.Minute))
+	equal(t, "bytes", table.room.Sketch().Bytes(), 0)
 }
 
-func TestDecodedEstimatesFollowTheClock(t *testing.T) {
+func TestDecodedApproximateCountsFollowTheClock(t *testing.T) {
 	const shift = int64(time.Hour + 1)
 	before, after, c := fullTable(), fullTable(), visitor(leaky.Bucket, 5, 1)
 	passes(before, c, 3, spanStart)
 	var saved bytes.Buffer
-	equal(t, "encoding", before.room.Estimates().Encode(&saved), nil)
-	equal(t, "decoding", after.room.Estimates().Decode(&saved, int64(saved.Len()), shift), nil)
+	equal(t, "encoding", before.room.Sketch().Encode(&saved), nil)
+	equal(t, "decoding", after.room.Sketch().Decode(&saved, int64(saved.Len()), shift), nil)
 	equal(t, "passes", passes(after, c, 9, spanStart+shift), 2)
-	equal(t, "the sheet goes on", after.room.Estimates().Bytes(), before.room.Estimates().Bytes())
+	equal(t, "the sheet goes on", after.room.Sketch().Bytes(), before.room.Sketch().Bytes())
 	passes(before, c, 9, spanStart)
 	equal(t, "the refusal", request(after, c, spanStart+shift), request(before, c, spanStart))
 }

@@ -27,7 +27,7 @@ func TestFamiliesAreThoseOfFiles(t *testing.T) {
 		account.Fingerprint &^= 1
 		equal(t, kind.String(), [3]uint8{groupOf(&account).Family, groupOf(&invented).Family, groupOf(&invented).Octave}, want)
 	}
-	equal(t, "dropped counts of unknown rules", [2]uint8{Unmarked.Family, Unmarked.Octave}, [2]uint8{0xff, 0})
+	equal(t, "dropped counts of unknown rules", [2]uint8{UnknownRule.Family, UnknownRule.Octave}, [2]uint8{0xff, 0})
 }
 
 // floodedRoom is a full node whose estimates have their usual share of the memory. Half of its capacity is what fills it.
@@ -57,7 +57,7 @@ func (r *floodedRoom) refusedOf(visitors, tries int, kind leaky.Kind, window tim
 }
 
 // The flood is four times what fills the node, and the table has room for none of it. About one first try in a million is refused.
-func TestQuietLimitsLeaveTheEstimatesToAFloodedOne(t *testing.T) {
+func TestQuietLimitsLeaveTheApproximateCountsToAFloodedOne(t *testing.T) {
 	const steps = 20
 	r, refused := newFloodedRoom(), 0
 	for range 2 * steps {
@@ -66,9 +66,9 @@ func TestQuietLimitsLeaveTheEstimatesToAFloodedOne(t *testing.T) {
 				r.refusedOf(1, 1, kind, window)
 			}
 		}
-		refused += r.refusedOf(4*floodedCapacity/2/steps, 1, leaky.Lockout, time.Duration(estimateWindow))
-		r.now += estimateWindow / steps
-		r.room.Estimates().Sweep(r.now)
+		refused += r.refusedOf(4*floodedCapacity/2/steps, 1, leaky.Lockout, time.Duration(sketchWindow))
+		r.now += sketchWindow / steps
+		r.room.Sketch().Sweep(r.now)
 	}
 	if refused > 100 {
 		t.Errorf("%d of 262,000 first tries are refused", refused)
@@ -76,13 +76,13 @@ func TestQuietLimitsLeaveTheEstimatesToAFloodedOne(t *testing.T) {
 }
 
 func TestInflatedShareRisesBeforeThirdTriesAreRefused(t *testing.T) {
-	const alertAt, window = 0.01, time.Duration(estimateWindow)
+	const alertAt, window = 0.01, time.Duration(sketchWindow)
 	r := newFloodedRoom()
-	for r.room.EstimateErrors(r.now).Inflated < alertAt {
+	for r.room.SketchErrors(r.now).Inflated < alertAt {
 		r.refusedOf(5000, 1, leaky.Lockout, window)
 	}
 	if refused := r.refusedOf(2000, 3, leaky.Lockout, window); refused > 20 {
 		t.Errorf("%d of 2,000 third tries are refused when the alert fires", refused)
 	}
-	equal(t, "the share of first tries that are refused by then", r.room.EstimateErrors(r.now).Exhausted < 0.005, true)
+	equal(t, "the share of first tries that are refused by then", r.room.SketchErrors(r.now).Exhausted < 0.005, true)
 }

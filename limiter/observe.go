@@ -19,36 +19,36 @@ import (
 
 // Observer learns of each take, whichever way it came in. Its methods must be quick.
 type Observer interface {
-	Record(caller uint64, allowed, degraded bool) // Record notes a decided take. The caller is a hash, or 0.
-	RecordParams(params string)                   // RecordParams notes the params of a [customers.Refusal] that has any.
+	ObserveTake(caller uint64, allowed, degraded bool) // ObserveTake notes a decided take. The caller is a hash, or 0.
+	ObserveParams(params string)                       // ObserveParams notes the params of a [customers.Refusal] that has any.
 
-	// RecordUnlisted notes the shape of a route that falls to "*". route is valid only during the call.
-	RecordUnlisted(route []byte)
-	RecordCall(took time.Duration)
-	RecordCaller(caller uint64, from *policy.Caller, showAccount bool) // RecordCaller notes the caller of a request for a route.
+	// ObserveUnlisted notes the shape of a route that falls to "*". route is valid only during the call.
+	ObserveUnlisted(route []byte)
+	ObserveCall(took time.Duration)
+	ObserveCaller(caller uint64, from *policy.Caller, showAccount bool) // ObserveCaller notes the caller of a request for a route.
 
-	// RecordShadow is called for each bucket in shadow mode that would have refused a take for a route. Only the first call about
+	// ObserveShadow is called for each bucket in shadow mode that would have refused a take for a route. Only the first call about
 	// a take has its caller, and the others have 0.
-	RecordShadow(caller uint64, params string)
-	// RecordSkip notes a request that lacks a field for a bucket in shadow mode.
-	RecordSkip(bucket, needs string)
+	ObserveShadow(caller uint64, params string)
+	// ObserveSkip notes a request that lacks a field for a bucket in shadow mode.
+	ObserveSkip(bucket, needs string)
 }
 
-// Observe replaces the limiter's observer.
-func (l *Limiter) Observe(o Observer) { l.observer.Store(&o) }
+// SetObserver replaces the limiter's observer.
+func (l *Limiter) SetObserver(o Observer) { l.observer.Store(&o) }
 
-// observing returns the observer, or nil.
-func (l *Limiter) observing() Observer {
+// currentObserver returns the observer, or nil.
+func (l *Limiter) currentObserver() Observer {
 	if o := l.observer.Load(); o != nil {
 		return *o
 	}
 	return nil
 }
 
-// RecordCall tells the observer how long a front took to answer a call.
-func (l *Limiter) RecordCall(took time.Duration) {
-	if o := l.observing(); o != nil {
-		o.RecordCall(took)
+// ObserveCall tells the observer how long a front took to answer a call.
+func (l *Limiter) ObserveCall(took time.Duration) {
+	if o := l.currentObserver(); o != nil {
+		o.ObserveCall(took)
 	}
 }
 
@@ -65,19 +65,19 @@ type take struct {
 	refused  *customers.Refused // refused is nil if the take is allowed.
 }
 
-// record writes a take to the counters, the activity and the refusal log. counter returns the
+// observeTake writes a take to the counters, the activity and the refusal log. counter returns the
 // counters of the outcome at an index, or nil if it has none.
-func (l *Limiter) record(t *take, counter func(i int) *engine.Outcomes) {
+func (l *Limiter) observeTake(t *take, counter func(i int) *engine.Outcomes) {
 	for i := range t.outcomes {
 		if o, c := &t.outcomes[i], counter(i); c != nil && o.Answered() {
-			count(c, o.Result)
+			countResult(c, o.Result)
 		}
 	}
-	observer := l.observing()
+	observer := l.currentObserver()
 	if observer != nil {
-		observer.Record(t.caller, t.refused == nil, t.degraded)
+		observer.ObserveTake(t.caller, t.refused == nil, t.degraded)
 		if len(t.unlisted) > 0 {
-			observer.RecordUnlisted(t.unlisted)
+			observer.ObserveUnlisted(t.unlisted)
 		}
 	}
 	if t.refused == nil {
@@ -87,11 +87,11 @@ func (l *Limiter) record(t *take, counter func(i int) *engine.Outcomes) {
 		l.blocked.Add(1)
 	}
 	if params := l.customers.NoteRefusal(t.refused); params != "" && observer != nil {
-		observer.RecordParams(params)
+		observer.ObserveParams(params)
 	}
 }
 
-func count(o *engine.Outcomes, r leaky.Result) {
+func countResult(o *engine.Outcomes, r leaky.Result) {
 	switch {
 	case r.ShadowRefused:
 		o.ShadowRefused.Add(1)
@@ -102,8 +102,8 @@ func count(o *engine.Outcomes, r leaky.Result) {
 	}
 }
 
-// recordItem records a decided request: the names of its periods, its warning, and the take.
-func (l *Limiter) recordItem(p *engine.InForce, b *Batch, item *Item, refusal int) {
+// observeItem records a decided request: the names of its periods, its warning, and the take.
+func (l *Limiter) observeItem(p *engine.InForce, b *Batch, item *Item, refusal int) {
 	if item.counts() {
 		l.recordNames(item)
 	}
@@ -136,12 +136,12 @@ func (l *Limiter) recordItem(p *engine.InForce, b *Batch, item *Item, refusal in
 		b.refused.Unlisted = shape
 		t.refused = &b.refused
 	}
-	l.record(&t, func(i int) *engine.Outcomes { return p.BucketOutcomes(item.plan.Buckets[i]) })
-	if o := l.observing(); o != nil {
-		o.RecordCaller(t.caller, &item.Request.Caller, l.customers.ShowsAccounts.Load())
+	l.observeTake(&t, func(i int) *engine.Outcomes { return p.BucketOutcomes(item.plan.Buckets[i]) })
+	if o := l.currentObserver(); o != nil {
+		o.ObserveCaller(t.caller, &item.Request.Caller, l.customers.ShowsAccounts.Load())
 	}
-	l.recordShadows(item, t.outcomes, shape, &b.refused)
-	l.recordSkips(p, item)
+	l.observeShadows(item, t.outcomes, shape, &b.refused)
+	l.observeSkips(p, item)
 	p.NoteTrials(&item.plan)
 }
 

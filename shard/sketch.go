@@ -20,8 +20,8 @@ const minSketchCounts = 1 << 16
 // Class is what the sketch needs to know about the rule of a count. The zero Class gets no estimate.
 type Class = sketch.Class
 
-// Unmarked is the class of a dropped count of one unit whose rule is unknown, as after a restart.
-var Unmarked = sketch.NewClass(sketch.Group{Family: 0xff}, 1, 1)
+// UnknownRule is the class of a dropped count of one unit whose rule is unknown, as after a restart.
+var UnknownRule = sketch.NewClass(sketch.Group{Family: 0xff}, 1, 1)
 
 // sharedClass returns the class whose units count for the check beside those of its own, or the zero Class, which has no sheets.
 func sharedClass(c *leaky.Check) Class {
@@ -29,7 +29,7 @@ func sharedClass(c *leaky.Check) Class {
 	case c.Rule.Kind() == leaky.Cooldown:
 		return sketch.NewClass(sketch.Group{Family: familyOf(leaky.CooldownStart, c.Fingerprint)}, 1, 1)
 	case c.Rule.Traits().OneTally() && leaky.Invented(c.Fingerprint):
-		return Unmarked
+		return UnknownRule
 	}
 	return Class{}
 }
@@ -56,11 +56,11 @@ func classOf(c *leaky.Check) Class {
 	return class
 }
 
-// estimates reports whether the check counts by an estimate if it has no room.
-func (r *Room) estimates(c *leaky.Check) bool { return r.OnFull() == Estimate && !c.Bill }
+// approximates reports whether the check counts by an estimate if it has no room.
+func (r *Room) approximates(c *leaky.Check) bool { return r.OnFull() == Approximate && !c.Billed }
 
-// hasSheets reports whether an action on the check's count concerns any sheet.
-func (r *Room) hasSheets(action leaky.Action, c *leaky.Check) bool {
+// hasGrids reports whether an action on the check's count concerns any sheet.
+func (r *Room) hasGrids(action leaky.Action, c *leaky.Check) bool {
 	if r.sketch.Has(groupOf(c)) || r.sketch.Has(sharedClass(c).Group) {
 		return true
 	}
@@ -81,23 +81,23 @@ func (r *Room) otherWindows(c *leaky.Check) iter.Seq[Class] {
 	return r.sketch.Siblings(classOf(c))
 }
 
-// ClassOf returns what [Table.KeepEstimate] needs to know about the check's count.
+// ClassOf returns what [Table.KeepInSketch] needs to know about the check's count.
 func (r *Room) ClassOf(c *leaky.Check) Class {
-	if !r.estimates(c) {
+	if !r.approximates(c) {
 		return Class{}
 	}
 	return classOf(c)
 }
 
-// KeepEstimate adds the units of a count that is one tally to the sketch, before the caller drops it and its inherited units.
+// KeepInSketch adds the units of a count that is one tally to the sketch, before the caller drops it and its inherited units.
 // The units should leave out the estimate that the count began with, unless a refund or a reset has lowered that since. No
-// decision may run at the same time. KeepEstimate reports false if the units would be lost, although they have a right to an
+// decision may run at the same time. KeepInSketch reports false if the units would be lost, although they have a right to an
 // estimate.
-func (t *Table) KeepEstimate(class Class, fingerprint uint64, units, now int64) bool {
-	if class == (Class{}) || t.room.OnFull() != Estimate {
+func (t *Table) KeepInSketch(class Class, fingerprint uint64, units, now int64) bool {
+	if class == (Class{}) || t.room.OnFull() != Approximate {
 		return true
 	}
-	if class == Unmarked { // its cells cannot count as far as the unknown limit, so each key gets only one unit there
+	if class == UnknownRule { // its cells cannot count as far as the unknown limit, so each key gets only one unit there
 		if earlier, _ := t.room.sketch.Count(class, fingerprint, now, 0); earlier > 0 {
 			return false
 		}
@@ -106,41 +106,41 @@ func (t *Table) KeepEstimate(class Class, fingerprint uint64, units, now int64) 
 	return t.room.sketch.Add(class, fingerprint, min(units, leaky.TallyUnits(w)), now, max(leaky.TallyExpiry(w)-now, 0))
 }
 
-// EstimateErrors says for what share of new keys the estimates are far too high, and how many refunds they have forgotten.
-type EstimateErrors = sketch.Errors
+// SketchErrors says for what share of new keys the estimates are far too high, and how many refunds they have forgotten.
+type SketchErrors = sketch.Errors
 
-// EstimateErrors returns about how wrong the estimates are, under the rules where they are worst.
-func (r *Room) EstimateErrors(now int64) EstimateErrors {
+// SketchErrors returns about how wrong the estimates are, under the rules where they are worst.
+func (r *Room) SketchErrors(now int64) SketchErrors {
 	wrong := r.sketch.Errors(now)
-	if r.guests.Load() >= r.mostGuests() {
+	if r.overflowSlots.Load() >= r.maxOverflowSlots() {
 		wrong.Inflated = 1
 		wrong.Exhausted = 1
 	}
 	return wrong
 }
 
-// Estimates is the sketch of a room, as the owner of the tables sees it.
-type Estimates struct{ sketch *sketch.Sketch }
+// Sketch is the sketch of a room, as the owner of the tables sees it.
+type Sketch struct{ sketch *sketch.Sketch }
 
-// Estimates returns the room's sketch.
-func (r *Room) Estimates() Estimates { return Estimates{&r.sketch} }
+// Sketch returns the room's sketch.
+func (r *Room) Sketch() Sketch { return Sketch{&r.sketch} }
 
 // Bytes returns the memory that the sketch takes. It is 0 if there are no estimates.
-func (e Estimates) Bytes() int64 { return e.sketch.Bytes() }
+func (s Sketch) Bytes() int64 { return s.sketch.Bytes() }
 
 // Sweep frees the sheets whose units have all had their life.
-func (e Estimates) Sweep(now int64) { e.sketch.Sweep(now) }
+func (s Sketch) Sweep(now int64) { s.sketch.Sweep(now) }
 
 // Purge forgets the estimates whose windows or lives last about a day or more.
-func (e Estimates) Purge() { e.sketch.Forget(long) }
+func (s Sketch) Purge() { s.sketch.Forget(longWindow) }
 
 // TakeChanged reports whether the sketch has counted or given back units since the last call.
-func (e Estimates) TakeChanged() bool { return e.sketch.TakeChanged() }
+func (s Sketch) TakeChanged() bool { return s.sketch.TakeChanged() }
 
 // Encode writes the sketch.
-func (e Estimates) Encode(w io.Writer) error { return e.sketch.Encode(w) }
+func (s Sketch) Encode(w io.Writer) error { return s.sketch.Encode(w) }
 
 // Decode replaces the sketch by one that Encode has written, in size bytes. It adds shift to the instants of that sketch.
-func (e Estimates) Decode(r io.Reader, size, shift int64) error {
-	return e.sketch.Decode(r, size, shift)
+func (s Sketch) Decode(r io.Reader, size, shift int64) error {
+	return s.sketch.Decode(r, size, shift)
 }

@@ -37,7 +37,7 @@ func subjectField(s Subject) string {
 	return "params." + s.Param
 }
 
-func checkText(field, text string, longest int) *policy.FieldError {
+func validateText(field, text string, longest int) *policy.FieldError {
 	switch {
 	case len(text) > longest:
 		return fieldError(field, "%d bytes, at most %d", len(text), longest)
@@ -47,13 +47,13 @@ func checkText(field, text string, longest int) *policy.FieldError {
 	return nil
 }
 
-// checkKey returns an error if no override can have the subject and the name.
-func checkKey(s Subject, name string) *policy.FieldError {
-	err := checkText("params", s.Param, maxSubject)
+// validateKey returns an error if no override can have the subject and the name.
+func validateKey(s Subject, name string) *policy.FieldError {
+	err := validateText("params", s.Param, maxSubject)
 	if err == nil && s.Value == "" {
 		return fieldError(subjectField(s), "an empty value")
 	}
-	return cmp.Or(err, checkText(subjectField(s), s.Value, maxSubject), checkText("name", name, maxName))
+	return cmp.Or(err, validateText(subjectField(s), s.Value, maxSubject), validateText("name", name, maxName))
 }
 
 const untidy = "it has a space or an invisible character at one end, or a control character"
@@ -73,9 +73,10 @@ func (sv *Service) isMiscopied(ctx context.Context, o *Override) bool {
 	return !slices.ContainsFunc(found.Limits, func(s Standing) bool { return s.Used > 0 && len(s.Key) > 0 })
 }
 
-// checkOverride returns the first error that does not depend on the policy.
-func checkOverride(o *Override, now time.Time) *policy.FieldError {
-	if err := cmp.Or(checkKey(o.Subject, o.Name), checkText("reason", o.Reason, maxReason), checkText("by", o.By, maxName)); err != nil {
+// validateOverride returns the first error that does not depend on the policy.
+func validateOverride(o *Override, now time.Time) *policy.FieldError {
+	err := cmp.Or(validateKey(o.Subject, o.Name), validateText("reason", o.Reason, maxReason), validateText("by", o.By, maxName))
+	if err != nil {
 		return err
 	}
 	hasTerms := o.Flags != nil || len(o.Limits) > 0 || len(o.Extra) > 0 || o.BillingDay != 0 || o.Zone != ""
@@ -104,10 +105,10 @@ func checkOverride(o *Override, now time.Time) *policy.FieldError {
 			return fieldError("zone", "%s", wrong.Text)
 		}
 	}
-	return cmp.Or(checkCount("limits", o.Limits), checkCount("extra", o.Extra))
+	return cmp.Or(validateLength("limits", o.Limits), validateLength("extra", o.Extra))
 }
 
-func checkCount(field string, amounts map[string]int64) *policy.FieldError {
+func validateLength(field string, amounts map[string]int64) *policy.FieldError {
 	if len(amounts) > maxTerms {
 		return fieldError(field, "%d buckets, at most %d", len(amounts), maxTerms)
 	}

@@ -26,45 +26,47 @@ import (
 	"weir/leaky"
 )
 
-// mark is the value of a mark's counter, and says whether the mark is armed, warned or set. A counter only grows, so each change adds a
+// noticeState is the value of a mark's counter, and says whether the mark is armed, warned or set. A counter only grows, so each change adds a
 // step, and arming raises it to the next multiple of generationStep. The steps leave space for the sum of several copies after a split.
-type mark int64
+type noticeState int64
 
 const (
-	warnStep       mark = 1   // a request was refused well below the limit, so the notice is due once more
-	setStep        mark = 16  // the notice was sent
-	generationStep mark = 256 // the mark was armed again
+	warnStep       noticeState = 1   // a request was refused well below the limit, so the notice is due once more
+	setStep        noticeState = 16  // the notice was sent
+	generationStep noticeState = 256 // the mark was armed again
 )
 
-func (m mark) generation() mark { return m - m%generationStep }
-func (m mark) isArmed() bool    { return m%generationStep == 0 }
-func (m mark) isSet() bool      { return m%generationStep >= setStep }
+func (s noticeState) generation() noticeState { return s - s%generationStep }
+func (s noticeState) isArmed() bool           { return s%generationStep == 0 }
+func (s noticeState) isSet() bool             { return s%generationStep >= setStep }
 
-// marker is a mark as a request has read it.
-type marker struct {
+// noticeCounter is a mark as a request has read it.
+type noticeCounter struct {
 	check leaky.Check // check reads the mark's counter, and changes nothing.
-	value mark        // value is what the request has read, plus the changes that it and earlier requests of its stage are about to make.
+	value noticeState // value is what the request has read, plus the changes that it and earlier requests of its stage are about to make.
 }
 
 // watch is one threshold of one check.
 type watch struct {
-	step        int    // step is the check's index in the plan's Periods.
-	percent     int    // percent is the threshold, as a percentage of the limit.
-	sent, above marker // sent and above are the threshold's two marks, which the top of this file explains.
-	read        bool   // read is true if a node has answered for both marks.
+	step        int           // step is the check's index in the plan's Periods.
+	percent     int           // percent is the threshold, as a percentage of the limit.
+	sent, above noticeCounter // sent and above are the threshold's two marks, which the top of this file explains.
+	read        bool          // read is true if a node has answered for both marks.
 }
 
 // raise adds units to the mark, and returns the take that does so at the holder unless the mark is beyond highest.
-func (m *marker) raise(units, highest mark) leaky.Check {
-	m.value += units
-	c := m.check
+func (n *noticeCounter) raise(units, highest noticeState) leaky.Check {
+	n.value += units
+	c := n.check
 	rule := withLimit(c.Rule, int64(highest+units))
-	return leaky.Check{Partition: c.Partition, Fingerprint: c.Fingerprint, Rule: rule, Cost: int64(units), Bill: c.Bill}
+	return leaky.Check{Partition: c.Partition, Fingerprint: c.Fingerprint, Rule: rule, Cost: int64(units), Billed: c.Billed}
 }
 
-func (m *marker) warn() leaky.Check { return m.raise(warnStep, m.value.generation()) }
-func (m *marker) set() leaky.Check  { return m.raise(setStep, m.value.generation()+setStep-1) }
-func (m *marker) arm() leaky.Check  { return m.raise(generationStep-m.value%generationStep, m.value) }
+func (n *noticeCounter) warn() leaky.Check { return n.raise(warnStep, n.value.generation()) }
+func (n *noticeCounter) set() leaky.Check  { return n.raise(setStep, n.value.generation()+setStep-1) }
+func (n *noticeCounter) arm() leaky.Check {
+	return n.raise(generationStep-n.value%generationStep, n.value)
+}
 
 // watchThresholds lists the thresholds that the request can reach.
 func (i *Item) watchThresholds() {
@@ -77,8 +79,8 @@ func (i *Item) watchThresholds() {
 			continue
 		}
 		// Under any action, a ban reports its count and changes nothing. As a shadow it refuses nothing either.
-		reader := marker{check: leaky.Check{Partition: c.Partition, Rule: withLimit(c.Rule, 0), PeekOnly: true, Shadow: true}}
-		reader.check.Bill = true // a false estimate would suppress a notice
+		reader := noticeCounter{check: leaky.Check{Partition: c.Partition, Rule: withLimit(c.Rule, 0), PeekOnly: true, Shadow: true}}
+		reader.check.Billed = true // a false estimate would suppress a notice
 		for _, percent := range thresholds {
 			i.watches = append(i.watches, watch{step: n, percent: percent, sent: reader, above: reader})
 			w := &i.watches[len(i.watches)-1]
@@ -88,28 +90,28 @@ func (i *Item) watchThresholds() {
 	}
 }
 
-// addMarks puts the checks of the marks into the transaction. They come before their count, because a refusal ends a take.
-func (i *Item) addMarks() {
+// addNoticeChecks puts the checks of the marks into the transaction. They come before their count, because a refusal ends a take.
+func (i *Item) addNoticeChecks() {
 	if len(i.watches) == 0 {
 		return
 	}
-	i.marked = i.marked[:0]
+	i.checksWithNotices = i.checksWithNotices[:0]
 	for at := range i.plan.Checks {
 		if at == i.plan.Leading {
-			i.txn.Leading = len(i.marked)
+			i.txn.Leading = len(i.checksWithNotices)
 		}
 		for n := range i.watches {
 			if w := &i.watches[n]; i.plan.Periods[w.step].At == at {
-				i.marked = append(i.marked, w.sent.check, w.above.check)
+				i.checksWithNotices = append(i.checksWithNotices, w.sent.check, w.above.check)
 			}
 		}
-		i.marked = append(i.marked, i.plan.Checks[at])
+		i.checksWithNotices = append(i.checksWithNotices, i.plan.Checks[at])
 	}
-	i.txn.Checks = i.marked
+	i.txn.Checks = i.checksWithNotices
 }
 
-// removeMarks reads the outcomes of the marks, and leaves the transaction with the checks of the plan.
-func (i *Item) removeMarks() {
+// removeNoticeChecks reads the outcomes of the marks, and leaves the transaction with the checks of the plan.
+func (i *Item) removeNoticeChecks() {
 	if len(i.watches) == 0 {
 		return
 	}
@@ -118,8 +120,8 @@ func (i *Item) removeMarks() {
 	for at := range i.plan.Checks {
 		for n := range i.watches {
 			if w := &i.watches[n]; i.plan.Periods[w.step].At == at {
-				w.sent.value = mark(t.Outcomes[next].Excess)
-				w.above.value = mark(t.Outcomes[next+1].Excess)
+				w.sent.value = noticeState(t.Outcomes[next].Excess)
+				w.above.value = noticeState(t.Outcomes[next+1].Excess)
 				w.read = t.Outcomes[next].Computed() // they are in one group
 				next += 2
 			}

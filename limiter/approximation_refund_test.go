@@ -155,7 +155,7 @@ func TestGuesserGetsFiveTriesBetweenRightLogins(t *testing.T) {
 	})
 }
 
-func TestEstimatedTakeIsListedAsRefundableAndTaken(t *testing.T) {
+func TestApproximatedTakeIsListedAsRefundableAndTaken(t *testing.T) {
 	describe := func(d limiter.Decision) string {
 		text := fmt.Sprint(verdictOf(d), ", taken: ", d.Taken)
 		for _, r := range d.Refundable {
@@ -181,7 +181,7 @@ func TestEstimatedTakeIsListedAsRefundableAndTaken(t *testing.T) {
 	})
 }
 
-func TestRefusalInModeAllSpendsNoEstimate(t *testing.T) {
+func TestRefusalInModeAllSpendsNoApproximateCount(t *testing.T) {
 	onFullNodes(t, "estimate", func(t *testing.T, n *fullNodes) {
 		both := `"buckets":["window","other"],"mode":"all","params":{"id":"new","other":"new"}`
 		same(t, "both buckets", passesOf(9, func() bool { return n.request(both, false) }), 2)
@@ -196,7 +196,7 @@ func (n *fullNodes) operateAs(visitor int, operation, action string) bool {
 	return d.Allowed()
 }
 
-func TestSucceedClearsAnEstimate(t *testing.T) {
+func TestSucceedClearsAnApproximateCount(t *testing.T) {
 	onFullNodes(t, "estimate", func(t *testing.T, n *fullNodes) {
 		same(t, "a rule that succeed does not clear", passesOf(20, func() bool {
 			return n.operateAs(1, "uncleared", "take") && n.operateAs(1, "uncleared", "succeed")
@@ -265,14 +265,14 @@ func TestStrangerLocksNoCustomerOutOfALongWindow(t *testing.T) {
 		}
 		same(t, "customers who are refused", refused, 0)
 		for _, c := range n.Clusters {
-			same(t, "bytes of estimates", c.Room().Estimates().Bytes(), 0)
+			same(t, "bytes of estimates", c.Room().Sketch().Bytes(), 0)
 		}
 		n.returnRoom()
 		same(t, "with room", passesOf(30, func() bool { return new(n.take("monthly", "1", "")).Allowed() }), 20)
 	})
 }
 
-func TestResetEmptiesAnEstimate(t *testing.T) {
+func TestResetEmptiesAnApproximateCount(t *testing.T) {
 	onFullNodes(t, "estimate", func(t *testing.T, n *fullNodes) {
 		passesOf(9, func() bool { return new(n.take("window", "new", "")).Allowed() })
 		d := n.take("window", "new", `,"action":"reset"`)
@@ -281,7 +281,7 @@ func TestResetEmptiesAnEstimate(t *testing.T) {
 	})
 }
 
-func TestEstimateBlocksNoAddressForADay(t *testing.T) {
+func TestApproximateCountBlocksNoAddressForADay(t *testing.T) {
 	onFullNodes(t, "estimate", func(t *testing.T, n *fullNodes) {
 		for range 3 { // these stand for the units that a flood leaves in the key's cells
 			n.take("block", "honest", "")

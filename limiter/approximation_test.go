@@ -42,8 +42,8 @@ allowances:
   issued:   {r: {kind: after_issue, key: ip64, window: 2h}}
 `
 
-// onEstimatingNodes runs a test on one node and on three, under the default of on_full.
-func onEstimatingNodes(t *testing.T, test func(*testing.T, *floodedNodes)) {
+// onApproximatingNodes runs a test on one node and on three, under the default of on_full.
+func onApproximatingNodes(t *testing.T, test func(*testing.T, *floodedNodes)) {
 	const descriptors = "descriptors: [{key: k, rate_limit: {unit: day, requests_per_unit: 5}}]\n"
 	rules, _, err := file.ParseDomains(limitertest.Parse(t, estimated), map[string][]byte{
 		"fixed.yaml": []byte("domain: fixed\n" + descriptors),
@@ -100,7 +100,7 @@ func passesOf(requests int, passes func() bool) (n int) {
 }
 
 func TestFullNodeKeepsTheLimitOfALogin(t *testing.T) {
-	onEstimatingNodes(t, func(t *testing.T, n *floodedNodes) {
+	onApproximatingNodes(t, func(t *testing.T, n *floodedNodes) {
 		n.flood(50)
 		take := func() limiter.Decision { return n.operate("lockout", "take") }
 		same(t, "guesses", guess(take, func() { n.operate("lockout", "fail") }), "5 allowed degraded, 45 bucket degraded")
@@ -114,7 +114,7 @@ func TestFullNodeKeepsTheLimitOfALogin(t *testing.T) {
 }
 
 func TestFullNodeKeepsEveryKindOfLimit(t *testing.T) {
-	onEstimatingNodes(t, func(t *testing.T, n *floodedNodes) {
+	onApproximatingNodes(t, func(t *testing.T, n *floodedNodes) {
 		n.fill()
 		for _, bucket := range []string{"window", "wait", "period", "fixed", "rolling", "hold", "block", "brief"} {
 			same(t, bucket, passesOf(20, func() bool { return new(n.take(bucket, "new", `,"can_wait":true`)).Allowed() }), 5)
@@ -141,7 +141,7 @@ func TestFullNodeKeepsEveryKindOfLimit(t *testing.T) {
 }
 
 func TestFloodsBetweenTriesLiftNoMonthlyLimit(t *testing.T) {
-	onEstimatingNodes(t, func(t *testing.T, n *floodedNodes) {
+	onApproximatingNodes(t, func(t *testing.T, n *floodedNodes) {
 		n.floodOf("once", fullCapacity)
 		passed := passesOf(5, func() bool {
 			d := n.take("once", "coupon", "")
@@ -155,19 +155,19 @@ func TestFloodsBetweenTriesLiftNoMonthlyLimit(t *testing.T) {
 		same(t, "after a dry run", new(n.take("once", "coupon", "")).Allowed(), false)
 		n.Clusters[0].Purge(t.Context(), 0, false)
 		for _, c := range n.Clusters {
-			same(t, "estimates after a purge", c.Room().Estimates().Bytes(), 0)
+			same(t, "estimates after a purge", c.Room().Sketch().Bytes(), 0)
 		}
 	})
 }
 
-func TestEstimateNeverRefusesAPayingCustomer(t *testing.T) {
-	onEstimatingNodes(t, func(t *testing.T, n *floodedNodes) {
+func TestApproximateCountNeverRefusesAPayingCustomer(t *testing.T) {
+	onApproximatingNodes(t, func(t *testing.T, n *floodedNodes) {
 		n.fill()
 		for _, bucket := range []string{"reported", "refunded", "prepaid"} {
 			same(t, bucket, passesOf(20, func() bool { return new(n.take(bucket, "acme", "")).Allowed() }), 20)
 		}
 		for _, c := range n.Clusters {
-			same(t, "estimates", c.Room().Estimates().Bytes(), 0)
+			same(t, "estimates", c.Room().Sketch().Bytes(), 0)
 		}
 	})
 }
@@ -179,8 +179,8 @@ func headerOf(d limiter.Decision, name string) string {
 	return ""
 }
 
-func TestRefusalByAnEstimateIsThatOfItsBucket(t *testing.T) {
-	onEstimatingNodes(t, func(t *testing.T, n *floodedNodes) {
+func TestRefusalByAnApproximateCountIsThatOfItsBucket(t *testing.T) {
+	onApproximatingNodes(t, func(t *testing.T, n *floodedNodes) {
 		n.Notify = func(e limiter.Event) { t.Errorf("a notice: %+v", e) }
 		n.fill()
 		sixth := func(bucket, more string) (d limiter.Decision) {
@@ -195,7 +195,7 @@ func TestRefusalByAnEstimateIsThatOfItsBucket(t *testing.T) {
 		same(t, "its field", headerOf(d, "RateLimit") != "", true)
 		found, err := n.Next().Examine(t.Context(), limiter.Question{Subjects: []limiter.Subject{{Param: "id", Value: "new"}}, Bucket: "window"})
 		same(t, "error", err, nil)
-		same(t, "why", fmt.Sprint(found.Limits[0].Unread, found.Limits[0].Estimated, found.Limits[0].RetryAfter), "false true 8444.209")
+		same(t, "why", fmt.Sprint(found.Limits[0].Unread, found.Limits[0].Approximate, found.Limits[0].RetryAfter), "false true 8444.209")
 
 		same(t, "period", headerOf(sixth("period", ""), "Retry-After"), fmt.Sprint(31*24*3600))
 
@@ -205,7 +205,7 @@ func TestRefusalByAnEstimateIsThatOfItsBucket(t *testing.T) {
 }
 
 func TestHonestVisitorsGetInDuringAFlood(t *testing.T) {
-	onEstimatingNodes(t, func(t *testing.T, n *floodedNodes) {
+	onApproximatingNodes(t, func(t *testing.T, n *floodedNodes) {
 		same(t, "refused", n.floodOf("flood", 4*fullCapacity/2), 0)
 	})
 }

@@ -16,62 +16,62 @@ import (
 // shortRow is the greatest length of a row that gets no cache.
 const shortRow = 32
 
-// seatCache has the first words of the seats of a table's long rows.
-type seatCache struct {
+// slotCache has the first words of the seats of a table's long rows.
+type slotCache struct {
 	mu sync.Mutex
 	// byCount has the words by the fingerprint of their count, from seat 0 on. The mutex protects only the map, because
 	// actions on one count never overlap.
 	byCount map[uint64][]int64
 }
 
-// dropSeatCache discards the cached seats of all rows. It must be called after a write, not before it. A concurrent survey
+// dropSlotCache discards the cached seats of all rows. It must be called after a write, not before it. A concurrent survey
 // that has read the old word then has it only in the dropped cache.
-func (t *Table) dropSeatCache() {
-	if t.seats.Load() != nil { // Concurrent calls would otherwise all write to one cache line.
-		t.seats.Store(nil)
+func (t *Table) dropSlotCache() {
+	if t.cachedSlots.Load() != nil { // Concurrent calls would otherwise all write to one cache line.
+		t.cachedSlots.Store(nil)
 	}
 }
 
-// loadCachedSeats sets the row's field cached. If the row is long, the cache then has at least that many seats.
-func (r *row) loadCachedSeats(length int64) {
+// loadCachedSlots sets the row's field cached. If the row is long, the cache then has at least that many seats.
+func (r *slotRow) loadCachedSlots(length int64) {
 	isLong := length > shortRow
-	cache := r.table.seats.Load()
+	cache := r.table.cachedSlots.Load()
 	if cache == nil {
 		if !isLong {
 			return
 		}
-		cache = &seatCache{byCount: map[uint64][]int64{}}
-		r.table.seats.Store(cache)
+		cache = &slotCache{byCount: map[uint64][]int64{}}
+		r.table.cachedSlots.Store(cache)
 	}
 	cache.mu.Lock()
 	defer cache.mu.Unlock()
 	r.cached = cache.byCount[r.check.Fingerprint] // A row that has become short must still update its cache.
 	if invariants {
-		r.verifyCachedSeats()
+		r.verifyCachedSlots()
 	}
 	if !isLong || int64(len(r.cached)) >= length {
 		return
 	}
-	for seat := int64(len(r.cached)); seat < length; seat++ {
-		r.cached = append(r.cached, r.get(firstWord(seat)))
+	for slot := int64(len(r.cached)); slot < length; slot++ {
+		r.cached = append(r.cached, r.get(firstWord(slot)))
 	}
 	cache.byCount[r.check.Fingerprint] = r.cached
 }
 
-// verifyCachedSeats panics if the cache contradicts the table. A rebuild may have dropped words that have expired.
-func (r *row) verifyCachedSeats() {
-	for seat, cached := range r.cached {
-		stored := r.get(firstWord(int64(seat)))
+// verifyCachedSlots panics if the cache contradicts the table. A rebuild may have dropped words that have expired.
+func (r *slotRow) verifyCachedSlots() {
+	for slot, cached := range r.cached {
+		stored := r.get(firstWord(int64(slot)))
 		if max(cached, r.now) != max(stored, r.now) {
-			panic(fmt.Sprintf("shard: seat %d has the word %d, but the cache has %d", seat, stored, cached))
+			panic(fmt.Sprintf("shard: seat %d has the word %d, but the cache has %d", slot, stored, cached))
 		}
 	}
 }
 
 // setFirstWord stores the first word of a seat, in the table and in the cache.
-func (r *row) setFirstWord(seat, word int64, changed report) {
-	r.set(firstWord(seat), word, changed)
-	if seat < int64(len(r.cached)) {
-		r.cached[seat] = word
+func (r *slotRow) setFirstWord(slot, word int64, changed changeFunc) {
+	r.set(firstWord(slot), word, changed)
+	if slot < int64(len(r.cached)) {
+		r.cached[slot] = word
 	}
 }

@@ -19,8 +19,8 @@ const (
 	odd = 0x9E3779B97F4A7C15
 )
 
-// sheet has the units of a group that return at one instant, under limits with the same number of bits.
-type sheet struct {
+// grid has the units of a group that return at one instant, under limits with the same number of bits.
+type grid struct {
 	group Group
 	// bits is the number of bits of the highest count that fits into one part.
 	bits uint8
@@ -35,8 +35,8 @@ type sheet struct {
 
 	// limit is the lowest limit under which the sheet has counted.
 	limit atomic.Uint32
-	// needed is the instant at which the life of the last unit ends, so that a sweep may free the sheet. It is before until.
-	needed atomic.Int64
+	// neededUntil is the instant at which the life of the last unit ends, so that a sweep may free the sheet. It is before until.
+	neededUntil atomic.Int64
 	// changed says that the sheet has counted or given back units since the last call of [Sketch.TakeChanged].
 	changed atomic.Bool
 	// words holds the cells, side by side.
@@ -49,8 +49,8 @@ type sheet struct {
 
 	// hasSpilled says that some count has exceeded its first part. Until then, the further parts could only add false units.
 	hasSpilled atomic.Bool
-	// isForeign says that the sheet comes from a file without a supplement, whose writer has clipped each count to one part.
-	isForeign bool
+	// isLegacy says that the sheet comes from a file without a supplement, whose writer has clipped each count to one part.
+	isLegacy bool
 
 	// isSmall says that a further sheet follows once this one is spent, see growth.go.
 	isSmall bool
@@ -58,46 +58,46 @@ type sheet struct {
 	usedCells, sumOfCells atomic.Uint64
 }
 
-func newSheet(class Class, step, until, words int64) *sheet {
-	h := &sheet{group: class.Group, bits: class.bits, step: step, until: until, salt: rand.Uint64(), words: make([]atomic.Uint64, words)}
-	h.width = 1 << bits.Len8(class.bits-1)
-	h.limit.Store(class.limit)
-	return h
+func newGrid(class Class, step, until, words int64) *grid {
+	g := &grid{group: class.Group, bits: class.bits, step: step, until: until, salt: rand.Uint64(), words: make([]atomic.Uint64, words)}
+	g.width = 1 << bits.Len8(class.bits-1)
+	g.limit.Store(class.limit)
+	return g
 }
 
 // countsFor reports whether the sheet has units that count for a class, and that return after an instant.
-func (h *sheet) countsFor(class Class, after int64) bool {
-	return h.until > after && h.bits <= class.bits
+func (g *grid) countsFor(class Class, after int64) bool {
+	return g.until > after && g.bits <= class.bits
 }
 
 // most returns the units that fit into one part of a count.
-func (h *sheet) most() uint64 { return 1<<h.bits - 1 }
+func (g *grid) most() uint64 { return 1<<g.bits - 1 }
 
 // ceiling returns the highest count that a key can have.
-func (h *sheet) ceiling() uint64 {
-	if h.isForeign {
-		return h.most()
+func (g *grid) ceiling() uint64 {
+	if g.isLegacy {
+		return g.most()
 	}
-	return maxParts * h.most()
+	return maxParts * g.most()
 }
 
 // mask has the bits of a cell.
-func (h *sheet) mask() uint64 { return 1<<h.width - 1 }
+func (g *grid) mask() uint64 { return 1<<g.width - 1 }
 
 // cell returns where the nth cell of a key is. Files hold the cells, so the function must not change.
-func (h *sheet) cell(key, n uint64) (word *atomic.Uint64, shift uint64) {
-	x := (key ^ h.salt + n*odd) * odd
+func (g *grid) cell(key, n uint64) (word *atomic.Uint64, shift uint64) {
+	x := (key ^ g.salt + n*odd) * odd
 	x = (x ^ x>>32) * odd
-	bit, _ := bits.Mul64((x^x>>32)*odd, uint64(len(h.words))*64)
-	return &h.words[bit/64], bit % 64 &^ uint64(h.width-1)
+	bit, _ := bits.Mul64((x^x>>32)*odd, uint64(len(g.words))*64)
+	return &g.words[bit/64], bit % 64 &^ uint64(g.width-1)
 }
 
 // count returns the sum of a key's parts, up to the first that is not full.
-func (h *sheet) count(key uint64) (count uint64) {
+func (g *grid) count(key uint64) (count uint64) {
 	for part := range uint64(maxParts) {
-		units := h.countPart(key, part)
+		units := g.countPart(key, part)
 		count += units
-		if units < h.most() || !h.hasSpilled.Load() {
+		if units < g.most() || !g.hasSpilled.Load() {
 			break
 		}
 	}
@@ -105,63 +105,63 @@ func (h *sheet) count(key uint64) (count uint64) {
 }
 
 // countPart returns the least of the cells of one part of a key's count.
-func (h *sheet) countPart(key, part uint64) uint64 {
-	least := h.most()
+func (g *grid) countPart(key, part uint64) uint64 {
+	least := g.most()
 	for n := uint64(0); n < cellsOfKey && least > 0; n++ {
-		word, shift := h.cell(key, part*cellsOfKey+n)
-		least = min(least, word.Load()>>shift&h.mask())
+		word, shift := g.cell(key, part*cellsOfKey+n)
+		least = min(least, word.Load()>>shift&g.mask())
 	}
 	return least
 }
 
 // add counts units of a key. They spend its credit before they raise any cell.
-func (h *sheet) add(class Class, key, units uint64) {
-	units -= h.spendCredit(key, units)
-	count := min(h.count(key)+units, h.ceiling())
+func (g *grid) add(class Class, key, units uint64) {
+	units -= g.spendCredit(key, units)
+	count := min(g.count(key)+units, g.ceiling())
 	if class.lacksRefunds {
-		count = min(count, h.most())
+		count = min(count, g.most())
 	}
-	if count > h.most() {
-		h.hasSpilled.Store(true)
+	if count > g.most() {
+		g.hasSpilled.Store(true)
 	}
 	for part := uint64(0); count > 0; part++ {
-		inPart := min(count, h.most())
+		inPart := min(count, g.most())
 		for n := range uint64(cellsOfKey) {
-			h.raise(key, part*cellsOfKey+n, inPart)
+			g.raise(key, part*cellsOfKey+n, inPart)
 		}
 		count -= inPart
 	}
-	h.noteChange()
+	g.noteChange()
 }
 
 // raise raises the nth cell of a key to at least that count.
-func (h *sheet) raise(key, n, count uint64) {
-	word, shift := h.cell(key, n)
+func (g *grid) raise(key, n, count uint64) {
+	word, shift := g.cell(key, n)
 	for {
 		w := word.Load()
-		before := w >> shift & h.mask()
+		before := w >> shift & g.mask()
 		if before >= count {
 			return
 		}
-		if word.CompareAndSwap(w, w&^(h.mask()<<shift)|count<<shift) {
-			h.noteRise(before, count)
+		if word.CompareAndSwap(w, w&^(g.mask()<<shift)|count<<shift) {
+			g.noteRise(before, count)
 			return
 		}
 	}
 }
 
-func (h *sheet) noteChange() {
-	if !h.changed.Load() { // else concurrent calls would all write to one cache line
-		h.changed.Store(true)
+func (g *grid) noteChange() {
+	if !g.changed.Load() { // else concurrent calls would all write to one cache line
+		g.changed.Store(true)
 	}
 }
 
-// note lowers the sheet's limit to that of new units, and keeps the sheet until the end of their life.
-func (h *sheet) note(limit uint32, end int64) {
-	for latest := h.needed.Load(); end > latest; latest = h.needed.Load() {
-		h.needed.CompareAndSwap(latest, end)
+// noteUnits lowers the sheet's limit to that of new units, and keeps the sheet until the end of their life.
+func (g *grid) noteUnits(limit uint32, end int64) {
+	for latest := g.neededUntil.Load(); end > latest; latest = g.neededUntil.Load() {
+		g.neededUntil.CompareAndSwap(latest, end)
 	}
-	for lowest := h.limit.Load(); limit < lowest; lowest = h.limit.Load() {
-		h.limit.CompareAndSwap(lowest, limit)
+	for lowest := g.limit.Load(); limit < lowest; lowest = g.limit.Load() {
+		g.limit.CompareAndSwap(lowest, limit)
 	}
 }

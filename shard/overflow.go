@@ -1,0 +1,115 @@
+package shard
+
+import (
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"weir/leaky"
+)
+
+// overflowSlot is a running request that holds a slot of a concurrency limit for which the table had no room.
+//
+// Other kinds count in the sketch then, but a sketch could not release a slot. A plain list is enough: a guest leaves
+// nothing behind, so only running requests take memory, however many keys they have.
+type overflowSlot struct {
+	// ticket is the request's [leaky.Check].Ticket. A guest with the ticket 0 cannot be released or renewed.
+	ticket uint64
+	// until is when the slot expires, on the clock of this table.
+	until int64
+}
+
+// overflowSlots holds the guests of one table.
+type overflowSlots struct {
+	// exist is true while there is a guest. Decisions read it without a lock.
+	exist atomic.Bool
+	// byCount has the guests by the fingerprint of their count, and is nil if there are none. Table.estimating protects it.
+	byCount map[uint64][]overflowSlot
+}
+
+// maxOverflowSlots returns how many guests all tables may have together.
+func (r *Room) maxOverflowSlots() int64 { return max(4096, r.capacity/32) }
+
+// applyWithOverflow applies an action to a count of [leaky.Slots] that has guests, or may need one.
+func (t *Table) applyWithOverflow(action leaky.Action, c *leaky.Check, now int64, changed changeFunc) leaky.Result {
+	t.approximating.Lock()
+	defer t.approximating.Unlock()
+	isOwn := func(o overflowSlot) bool { return o.ticket == c.Ticket && o.ticket != 0 }
+	present := t.keepOverflow(c.Fingerprint, func(o overflowSlot) bool {
+		leaves := action == leaky.Reset || action.GivesBack() && isOwn(o)
+		return o.until > now && !leaves
+	})
+	r := slotRow{table: t, check: c, now: now}
+	occupied := r.survey()
+	res := r.result(occupied)
+	asks := c.Cost > 0 && occupied.own < 0 && !action.Adjusts()
+	switch own := slices.IndexFunc(present, isOwn); {
+	case c.Rule.Bans() && !action.Adjusts():
+		res = t.applyToWords(action, c, now, changed)
+	case own >= 0:
+		if action == leaky.Renew {
+			present[own].until = r.expiry()
+		}
+		res.NoCapacity = true
+		res.Remedy = leaky.Stored.If(action.Takes())
+	case asks && len(present) > 0 && res.Remaining <= int64(len(present))+r.slotsOfWaiters(occupied):
+		res.Allowed = false // it gets no place, because a queue does not know of guests
+		res.RetryAfter = min(maxSlotRetry, c.Rule.Window())
+	default:
+		if res = t.applyToWords(action, c, now, changed); !res.NoCapacity {
+			break
+		}
+		res = r.result(occupied)
+		res.NoCapacity = true
+		res.Allowed = t.room.overflowSlots.Load() < t.room.maxOverflowSlots()
+		if action.Takes() {
+			t.room.countApproximated()
+		}
+		if action.Takes() && res.Allowed {
+			present = append(present, overflowSlot{c.Ticket, r.expiry()})
+			t.setOverflow(c.Fingerprint, present)
+			res.Remedy = leaky.Stored
+		}
+	}
+	res.Remaining -= int64(len(present))
+	for _, o := range present {
+		res.ResetAfter = max(res.ResetAfter, time.Duration(o.until-now))
+	}
+	return res
+}
+
+// keepOverflow removes the guests of a count for which stays is false, and returns the others. The caller must hold estimating.
+func (t *Table) keepOverflow(fingerprint uint64, stays func(overflowSlot) bool) []overflowSlot {
+	present := slices.DeleteFunc(t.overflow.byCount[fingerprint], func(o overflowSlot) bool { return !stays(o) })
+	t.setOverflow(fingerprint, present)
+	return present
+}
+
+func (t *Table) setOverflow(fingerprint uint64, present []overflowSlot) {
+	o := &t.overflow
+	t.room.overflowSlots.Add(int64(len(present) - len(o.byCount[fingerprint])))
+	switch {
+	case len(present) == 0:
+		delete(o.byCount, fingerprint)
+	case o.byCount == nil:
+		o.byCount = map[uint64][]overflowSlot{fingerprint: present}
+	default:
+		o.byCount[fingerprint] = present
+	}
+	if len(o.byCount) == 0 {
+		o.byCount = nil // a map never shrinks
+	}
+	o.exist.Store(o.byCount != nil)
+}
+
+// sweepOverflow removes the guests whose slots have expired.
+func (t *Table) sweepOverflow(now int64) {
+	if !t.overflow.exist.Load() {
+		return
+	}
+	t.approximating.Lock()
+	defer t.approximating.Unlock()
+	for fingerprint := range t.overflow.byCount {
+		t.keepOverflow(fingerprint, func(o overflowSlot) bool { return o.until > now })
+	}
+}
