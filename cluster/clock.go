@@ -51,8 +51,8 @@ func (c *Cluster) postponeMeasure(p *peer) {
 	p.measure.Reset(c.untilNext(holder.Beat) + measureEvery - holder.Beat)
 }
 
-// stampPongs puts this node's clock into the answers to heartbeats.
-func (c *Cluster) stampPongs(messages []rpc.Message) {
+// addClockToPongs puts this node's clock into the answers to heartbeats.
+func (c *Cluster) addClockToPongs(messages []rpc.Message) {
 	for i := range messages {
 		if holder.IsPong(&messages[i]) {
 			messages[i].Epoch = uint64(c.clock())
@@ -60,8 +60,8 @@ func (c *Cluster) stampPongs(messages []rpc.Message) {
 	}
 }
 
-// readStamp postpones the next comparison of clocks if a pong confirms the last one.
-func (c *Cluster) readStamp(now int64, from rpc.Node, pong *rpc.Message) {
+// readPongClock postpones the next comparison of clocks if a pong confirms the last one.
+func (c *Cluster) readPongClock(now int64, from rpc.Node, pong *rpc.Message) {
 	p := c.members.Load().peer(from)
 	switch {
 	case p == nil:

@@ -62,7 +62,7 @@ func TestCorrectionsReachAcrossASplit(t *testing.T) {
 	})
 }
 
-func TestRefundReachesAReservationThatTheBackupLacks(t *testing.T) {
+func TestRefundReachesAReservationThatTheReplicaLacks(t *testing.T) {
 	withFleet(t, 3, func(t *testing.T, f *fleet) {
 		f.ask("n1", leaky.Take, f.counters(), 10)
 		f.rest()

@@ -141,7 +141,7 @@ func TestOverloadedOwnerDelaysNoCaller(t *testing.T) {
 }
 
 // An owner that this node has too many calls at is asked by way of its replica.
-func TestOverloadedOwnerByWayOfBackup(t *testing.T) {
+func TestOverloadedOwnerByWayOfReplica(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		a, _ := w.node("n1", three, func(c *Config) { c.RPC.MaxInFlight = 1 })
 		b, _ := w.node("n2", three)

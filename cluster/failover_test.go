@@ -22,7 +22,7 @@ func within(t *testing.T, what string, got, least, most time.Duration) {
 }
 
 // The replica takes over with all acknowledged words. Only the first result is degraded.
-func TestBackupTakesOverAfterCrash(t *testing.T) {
+func TestReplicaTakesOverAfterCrash(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		nodes []string
@@ -71,7 +71,7 @@ func TestBackupTakesOverAfterCrash(t *testing.T) {
 
 // When the View shows the crash, the replica takes over all partitions without a call. No result is
 // degraded then.
-func TestBackupTakesOverWhenViewShowsCrash(t *testing.T) {
+func TestReplicaTakesOverWhenViewShowsCrash(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		a, d := w.node("n1", both)
 		b, _ := w.node("n2", both)
@@ -185,7 +185,7 @@ func TestTwoHoldersMergeAfterCut(t *testing.T) {
 
 // Without owner and replica the options say whether this node decides. Other groups of the call are
 // not affected.
-func TestOptionsApplyWithoutOwnerAndBackup(t *testing.T) {
+func TestOptionsApplyWithoutOwnerAndReplica(t *testing.T) {
 	const (
 		timeout = 100 * time.Millisecond
 		five    = three + " n4:active n5:active"
@@ -235,7 +235,7 @@ func TestOptionsApplyWithoutOwnerAndBackup(t *testing.T) {
 
 // An isolated node takes over the partitions that it replicates, and decides the others alone. When it
 // is back, there is one holder again.
-func TestIsolatedNodeTakesOverItsBackups(t *testing.T) {
+func TestIsolatedNodeTakesOverItsReplicas(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		nodes := w.together(three, "n1", "n2", "n3")
 		a := nodes[0]
@@ -319,7 +319,7 @@ func TestCrashKeepsWords(t *testing.T) {
 
 // Holder and replica crash. No node decides until gossip has noticed both. Then the count begins empty,
 // and admits its limit once more. If the replica crashed earlier, there is a new one, and nothing is lost.
-func TestBucketRestartsEmptyWithoutHolderAndBackup(t *testing.T) {
+func TestBucketRestartsEmptyWithoutHolderAndReplica(t *testing.T) {
 	const limit = 9
 	for _, c := range []struct {
 		name        string

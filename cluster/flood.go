@@ -55,7 +55,7 @@ func (d *drop) rank(s holder.Suspect) rank {
 }
 
 const (
-	dropShare       = 8    // one counter in this many is dropped at a time, but at most half of the disposable ones
+	dropOneIn       = 8    // one counter in this many is dropped at a time, but at most half of the disposable ones
 	leastDisposable = 32   // fewer disposable counters than the capacity divided by this are no flood, and stay
 	sampleSize      = 8192 // sampleSize is how many counters suffice to choose a drop.
 )
@@ -152,7 +152,7 @@ func (c *Cluster) chooseDisposable() (_ drop, found bool) {
 		}
 		if len(ranks) > 0 && int64(len(ranks))*room.Counters()/int64(counters) >= room.Capacity()/leastDisposable {
 			slices.SortFunc(ranks, rank.compare)
-			d.Last = ranks[min(len(ranks)/2, counters/dropShare)]
+			d.Last = ranks[min(len(ranks)/2, counters/dropOneIn)]
 			return d, true
 		}
 		if !c.gauge().StartedCrowded() {
@@ -206,7 +206,7 @@ func (c *Cluster) answerDrop(_ context.Context, d drop) (int, error) {
 				if d.rank(s).compare(d.Last) > 0 {
 					continue
 				}
-				if !d.Purge && !p.KeepEstimate(s.Fingerprint, at) {
+				if !d.Purge && !p.KeepInSketch(s.Fingerprint, at) {
 					continue
 				}
 				if total++; !d.DryRun {
@@ -238,7 +238,7 @@ func (c *Cluster) answerDrop(_ context.Context, d drop) (int, error) {
 	return total, nil
 }
 
-// EstimateErrors returns for about what share of new keys this node's estimates are far too high.
-func (c *Cluster) EstimateErrors() shard.SketchErrors {
+// SketchErrors returns for about what share of new keys this node's estimates are far too high.
+func (c *Cluster) SketchErrors() shard.SketchErrors {
 	return c.config.Room.SketchErrors(c.clock())
 }

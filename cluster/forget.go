@@ -30,7 +30,7 @@ func (c *Cluster) Forget(ctx context.Context, name string) (found bool, unreache
 
 func (c *Cluster) forget(name string) (found bool) {
 	failed := c.config.Members.Forget(name)
-	awaited := c.roll.Forget(name)
+	awaited := c.roster.Forget(name)
 	return failed || awaited
 }
 

@@ -122,12 +122,12 @@ func (c *Cluster) call(ctx context.Context, to receiver, groups []*group, timeou
 }
 
 // newRequest returns the request for groups, in the delivery's memory.
-func (p *delivery) newRequest(to receiver, groups []*group) *rpc.DecideRequest {
-	p.request = rpc.DecideRequest{Hop: to.hop, Failed: to.failed, Action: groups[0].round.Action, Groups: p.request.Groups[:0]}
+func (d *delivery) newRequest(to receiver, groups []*group) *rpc.DecideRequest {
+	d.request = rpc.DecideRequest{Hop: to.hop, Failed: to.failed, Action: groups[0].round.Action, Groups: d.request.Groups[:0]}
 	for _, g := range groups {
-		p.request.Groups = append(p.request.Groups, g.checks)
+		d.request.Groups = append(d.request.Groups, g.checks)
 	}
-	return &p.request
+	return &d.request
 }
 
 // noteAnswer stores the reply or the error of a call in its groups.

@@ -80,7 +80,7 @@ func TestAwaitEmptyEndsWithContext(t *testing.T) {
 }
 
 func TestLeavingNodeWaitsOnlyAWhileForAnHeirThatDies(t *testing.T) {
-	for sees, want := range map[string]time.Duration{"n1:leaving n2:failed": heirPatience, "n1:leaving": 0} {
+	for sees, want := range map[string]time.Duration{"n1:leaving n2:failed": successorPatience, "n1:leaving": 0} {
 		virtually(t, func(t *testing.T, w *world) {
 			a, d := w.node("n1", both)
 			b, _ := w.node("n2", both)

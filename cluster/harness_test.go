@@ -111,16 +111,16 @@ func view(text string) *ring.View {
 
 // testMembers is a Membership whose View the test sets, so that nodes can disagree.
 type testMembers struct {
-	view    atomic.Pointer[ring.View]
-	changed chan struct{}
-	doubted atomic.Pointer[string]
-	alone   atomic.Bool
+	view      atomic.Pointer[ring.View]
+	changed   chan struct{}
+	refreshed atomic.Pointer[string]
+	alone     atomic.Bool
 }
 
 func (d *testMembers) View() *ring.View         { return d.view.Load() }
 func (d *testMembers) Changed() <-chan struct{} { return d.changed }
 
-func (d *testMembers) Doubt(name string) { d.doubted.Store(&name) }
+func (d *testMembers) Refresh(name string) { d.refreshed.Store(&name) }
 
 func (d *testMembers) Alone() bool                 { return d.alone.Load() }
 func (*testMembers) JoinErrors() []*ring.JoinError { return nil }

@@ -7,14 +7,14 @@ import (
 	"weir/rpc"
 )
 
-// heard notes that a frame has arrived from a peer, on any connection.
-func (c *Cluster) heard(now int64, from rpc.Node, sign uint32) {
+// noteFrame notes that a frame has arrived from a peer, on any connection.
+func (c *Cluster) noteFrame(now int64, from rpc.Node, sign uint32) {
 	p := c.members.Load().peer(from)
 	p.note(sign)
 	if p != nil && !p.connected() && c.peers.Silent(now, from) { // the peer is back
 		p.endBackOff()
 	}
-	c.peers.MarkAlive(now, from)
+	c.peers.NoteAlive(now, from)
 }
 
 // HearsAll reports whether no other member is silent, and whether none of them is slow.

@@ -19,7 +19,7 @@ func paused() (others func(*Config), pause func(time.Duration)) {
 
 // A node's machine was paused. What the node admits afterwards stays spent if it then
 // crashes or leaves, before and after the next comparison of clocks.
-func TestPausedNodeKeepsBackupsExhausted(t *testing.T) {
+func TestPausedNodeKeepsReplicasExhausted(t *testing.T) {
 	for _, tt := range []struct {
 		name string
 		rest time.Duration // between the pause and the calls

@@ -152,7 +152,7 @@ func TestRedirectsOnlyMovedGroups(t *testing.T) {
 
 // Owner and replica have just joined, and know no other node. The calling node must find the holder
 // itself.
-func TestFindsHolderWhenOwnerAndBackupHaveJustJoined(t *testing.T) {
+func TestFindsHolderWhenOwnerAndReplicaHaveJustJoined(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		const four = "n1:active n2:active n3:active n4:active"
 		two := w.together(both, "n1", "n2")

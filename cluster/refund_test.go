@@ -70,7 +70,7 @@ func TestRefundsAllChecks(t *testing.T) {
 
 // A silent replica delays the answer for a bounded time. Then the result is degraded, because a failure
 // now would undo the refund.
-func TestRefundWithSilentBackupIsDegraded(t *testing.T) {
+func TestRefundWithSilentReplicaIsDegraded(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		nodes := w.together(both, "n1", "n2")
 		w.net.Cut(hostOf("n1"), hostOf("n2"))
@@ -102,7 +102,7 @@ func TestAwaitPrefersDecisionToEndOfContext(t *testing.T) {
 }
 
 // A call waits only once for the replicas of all its counts, and leaves nothing behind.
-func TestManyRefundsWaitForSilentBackupOnce(t *testing.T) {
+func TestManyRefundsWaitForSilentReplicaOnce(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		a := w.together(both, "n1", "n2")[0]
 		w.net.Cut(hostOf("n1"), hostOf("n2"))
@@ -200,7 +200,7 @@ func TestRefundIsNotRepeatedAfterLostAnswer(t *testing.T) {
 
 // The calling node is the replica, and has taken over from the silent owner when the call ends. It must
 // not repeat the refund with its own table.
-func TestRefundIsNotRepeatedByBackup(t *testing.T) {
+func TestRefundIsNotRepeatedByReplica(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		nodes, views := w.nodes(three, "n1", "n2", "n3")
 		w.settle(nodes...)

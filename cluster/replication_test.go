@@ -54,7 +54,7 @@ func TestReplicationReportsLag(t *testing.T) {
 }
 
 // After the crash of a replica its partitions count as unreplicated, until another node has a complete copy.
-func TestReplicationReportsLostBackup(t *testing.T) {
+func TestReplicationReportsLostReplica(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		a, seenByA := w.node("n1", both)
 		b, _ := w.node("n2", both)

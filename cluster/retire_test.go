@@ -10,7 +10,7 @@ import (
 
 // A retired node decides nothing more, and its replica has every word. So the replica takes over without
 // loss.
-func TestBackupTakesOverFromRetiredNode(t *testing.T) {
+func TestReplicaTakesOverFromRetiredNode(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		nodes := w.together(both, "n1", "n2")
 		a, b := nodes[0], nodes[1]

@@ -90,7 +90,7 @@ func (c *Cluster) passOn(ctx context.Context, to receiver, groups []*group) {
 				g.route = holder.Route{Action: holder.Fail}
 				continue
 			}
-			g.call.RecordFailure(to.node, sent)
+			g.call.NoteFailure(to.node, sent)
 			c.routeGroup(g, c.clock(), &out.Out)
 			// Call the same node again only after a timeout that this node itself may have caused.
 			if g.route.Action == holder.Forward && g.route.To == to.node && (code != rpc.CodeTimeout || !c.peers.SuspectsItself()) {

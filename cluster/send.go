@@ -64,7 +64,7 @@ func (s *store) send(ctx context.Context, groups []*group) {
 	c.sendTo(ctx, &deliveries[0])
 }
 
-func (c *Cluster) isOwn(p delivery) bool { return p.to.node == c.self }
+func (c *Cluster) isOwn(d delivery) bool { return d.to.node == c.self }
 
 // sendTogether sends the deliveries without further goroutines, if each is one call on an open connection. It
 // reports whether it did. It does not send traced calls, because each span must end with its own reply.
@@ -76,39 +76,39 @@ func (s *store) sendTogether(ctx context.Context, deliveries []delivery) bool {
 	members := c.members.Load()
 	s.calls = s.calls[:0]
 	for i := range deliveries {
-		p := &deliveries[i]
-		peer := members.peer(p.to.node)
-		if _, rest := nextBatch(p.groups); len(rest) > 0 || peer == nil || !peer.calls.Connected() {
+		d := &deliveries[i]
+		peer := members.peer(d.to.node)
+		if _, rest := nextBatch(d.groups); len(rest) > 0 || peer == nil || !peer.calls.Connected() {
 			return false
 		}
-		s.calls = append(s.calls, rpc.Call{Client: peer.calls.Client, Request: p.newRequest(p.to, p.groups), Reply: &p.reply})
+		s.calls = append(s.calls, rpc.Call{Client: peer.calls.Client, Request: d.newRequest(d.to, d.groups), Reply: &d.reply})
 	}
 	version, sent := c.refusals.version.Load(), c.now()
 	rpc.DecideAll(ctx, c.peers.Timeout(c.config.ForwardTimeout), s.calls)
 	for i, call := range s.calls {
-		p := &deliveries[i]
-		c.noteAnswer(members.peer(p.to.node), p.groups, call.Reply, call.Err)
-		c.noteForward(p.groups, call.Err, version, sent)
+		d := &deliveries[i]
+		c.noteAnswer(members.peer(d.to.node), d.groups, call.Reply, call.Err)
+		c.noteForward(d.groups, call.Err, version, sent)
 	}
 	return true
 }
 
 // sendTo sends groups to one node, which may be this one.
-func (c *Cluster) sendTo(ctx context.Context, p *delivery) {
-	if p.to.node != c.self {
-		c.forward(ctx, p.to, p.groups, p)
-	} else if !c.routeOwn(p) {
-		c.complete(ctx, p.groups)
+func (c *Cluster) sendTo(ctx context.Context, d *delivery) {
+	if d.to.node != c.self {
+		c.forward(ctx, d.to, d.groups, d)
+	} else if !c.routeOwn(d) {
+		c.complete(ctx, d.groups)
 	}
 }
 
 // routeOwn calls [Cluster.route] for a delivery to this node, and reports whether all its groups are done.
-func (c *Cluster) routeOwn(p *delivery) (done bool) {
-	for _, g := range p.groups {
-		g.call = holder.Call{Hop: p.to.hop, Failed: p.to.failed}
+func (c *Cluster) routeOwn(d *delivery) (done bool) {
+	for _, g := range d.groups {
+		g.call = holder.Call{Hop: d.to.hop, Failed: d.to.failed}
 		g.noteReason(ReasonNoHolder, nil)
 	}
-	return c.route(p.groups, c.clock())
+	return c.route(d.groups, c.clock())
 }
 
 // forward sends groups to another node, with as few calls as possible. The calls follow one

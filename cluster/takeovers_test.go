@@ -30,7 +30,7 @@ func TestDeathRightAfterTheFirstStartLogsOnlyRealLosses(t *testing.T) {
 			time.Sleep(time.Second)
 			first.set(view(c.sees))
 			third.set(view("n1:active n2:failed n3:active"))
-			time.Sleep(2 * calm)
+			time.Sleep(2 * logTakeoversAfter)
 			synctest.Wait()
 			same(t, "the error with "+c.sees, regexp.MustCompile("begin anew.*").FindString(log.next()), c.want)
 		})

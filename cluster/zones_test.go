@@ -137,7 +137,7 @@ func TestSubstituteIsInAnotherZone(t *testing.T) {
 }
 
 // The others learn the zone of n3 only after it has become active.
-func TestBackupsMoveWhenAZoneBecomesKnown(t *testing.T) {
+func TestReplicasMoveWhenAZoneBecomesKnown(t *testing.T) {
 	long(t, func(t *testing.T, w *world) {
 		w.inZones("aba")
 		nodes, views := w.nodes(both, "n1", "n2")

@@ -100,7 +100,7 @@ func TestCodecRefusesHugeRequestsBeforeDecoding(t *testing.T) {
 	}
 }
 
-func TestBackupKeepsTheCountsOfAFailedOwner(t *testing.T) {
+func TestReplicaKeepsTheCountsOfAFailedOwner(t *testing.T) {
 	for what, c := range map[string]struct {
 		crash          bool
 		after, timeout time.Duration
@@ -112,7 +112,7 @@ func TestBackupKeepsTheCountsOfAFailedOwner(t *testing.T) {
 	} {
 		virtually(t, twoRules, func(w *world) {
 			w.burst("b=#", envoyTimeout)
-			time.Sleep(60 * time.Millisecond) // until the backups have the hits
+			time.Sleep(60 * time.Millisecond) // until the replicas have the hits
 			if c.crash {
 				w.net.Crash("n2")
 			} else {

@@ -46,7 +46,7 @@ type fixedMembers struct{ view *ring.View }
 
 func (m fixedMembers) View() *ring.View            { return m.view }
 func (fixedMembers) Changed() <-chan struct{}      { return nil }
-func (fixedMembers) Doubt(string)                  {}
+func (fixedMembers) Refresh(string)                {}
 func (fixedMembers) JoinErrors() []*ring.JoinError { return nil }
 func (fixedMembers) Alone() bool                   { return false }
 func (fixedMembers) Forget(string) bool            { return false }

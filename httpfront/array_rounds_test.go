@@ -62,14 +62,14 @@ allowances:
 	} {
 		var answers []string
 		virtually(t, func(t *testing.T, w *world) {
-			n, _ := w.WithoutBackup(rules)
+			n, _ := w.WithoutReplica(rules)
 			for _, body := range bodies {
 				answer := n.Send("POST", n.API+path, "["+body+"]").Body
 				answers = append(answers, answer[1:len(answer)-1])
 			}
 		})
 		virtually(t, func(t *testing.T, w *world) {
-			n, _ := w.WithoutBackup(rules)
+			n, _ := w.WithoutReplica(rules)
 			same(t, path, n.Send("POST", n.API+path, "["+strings.Join(bodies, ",")+"]").Body, "["+strings.Join(answers, ",")+"]")
 		})
 	}

@@ -43,7 +43,7 @@ func TestArrayTakesEmailBucketsInOrder(t *testing.T) {
 	for _, owner := range []string{"n1", "n2"} {
 		var requests, answers []string
 		virtually(t, func(t *testing.T, w *world) {
-			n, _ := w.WithoutBackup(callerAndEmail("deny"))
+			n, _ := w.WithoutReplica(callerAndEmail("deny"))
 			near, far, x := n.Account("n1"), n.Account("n2"), emailOwnedBy(n, owner)
 			const y = "y@example.org"
 			for _, c := range []struct {
@@ -67,7 +67,7 @@ func TestArrayTakesEmailBucketsInOrder(t *testing.T) {
 			}
 		})
 		virtually(t, func(t *testing.T, w *world) {
-			n, _ := w.WithoutBackup(callerAndEmail("deny"))
+			n, _ := w.WithoutReplica(callerAndEmail("deny"))
 			same(t, "as an array", n.Decide("["+strings.Join(requests, ",")+"]"), "["+strings.Join(answers, ",")+"]")
 		})
 	}

@@ -31,14 +31,14 @@ func keyOwnedBy(n *node, owner string, number int) string {
 	})
 }
 
-// keyAt returns a key whose bucket has that owner and that backup.
-func keyAt(n *node, owner, backup string) string {
+// keyAt returns a key whose bucket has that owner and that replica.
+func keyAt(n *node, owner, replica string) string {
 	return n.Find(func(name string) bool {
 		check, err := n.Keys.Check(&policy.Limit{Key: name, Limit: 1, Window: "1s"})
 		view := n.Cluster.View()
 		first, _ := view.Owner(check.Partition)
 		second, _ := view.Replica(check.Partition)
-		return err == nil && view.Members()[first].Name == owner && view.Members()[second].Name == backup
+		return err == nil && view.Members()[first].Name == owner && view.Members()[second].Name == replica
 	})
 }
 
@@ -111,7 +111,7 @@ func TestGroupOfChecksCostsOneHop(t *testing.T) {
 		check := func(key, more string) string {
 			return fmt.Sprintf(`{"key":%q,"limit":5,"window":"5s"%s}`, key, more)
 		}
-		n, _ := w.WithoutBackup(noRules)
+		n, _ := w.WithoutReplica(noRules)
 		near, far := keyOwnedBy(n, "n1", 0), keyOwnedBy(n, "n2", 0)
 		group := n.Find(func(name string) bool {
 			c, err := n.Keys.Check(&policy.Limit{Key: "k", Group: name, Limit: 1, Window: "1s"})
@@ -198,7 +198,7 @@ type crowd struct {
 
 	mu    sync.Mutex
 	spent map[string]int64 // by admitted calls, for each bucket
-	late  map[string]int64 // the part that the backup may not have known when the node died
+	late  map[string]int64 // the part that the replica may not have known when the node died
 	torn  map[string]int64 // by calls that were running at that moment
 }
 
@@ -239,7 +239,7 @@ func (c *crowd) ask(n *node, random *rand.Rand, until time.Time) {
 
 // A node dies while callers take from its buckets and from those of other nodes, all or
 // nothing. The buckets of others have exactly the cost of the admitted calls. Those of the
-// dead node may lack the takes since its last batch to the backup.
+// dead node may lack the takes since its last batch to the replica.
 func TestNodeDiesDuringChecks(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		nodes := w.Together(backedUp(oneBucket), "n1", "n2", "n3")

@@ -27,7 +27,7 @@ const (
 )
 
 var (
-	backedUp       = fronttest.BackedUp
+	backedUp       = fronttest.Replicated
 	callerAndEmail = fronttest.CallerAndEmail
 	document       = fronttest.Document
 	member         = fronttest.Member

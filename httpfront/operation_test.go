@@ -120,7 +120,7 @@ func TestOperationStartsCooldown(t *testing.T) {
 }
 
 // An owner dies between the peek at its rule and the take. Earlier takes count once, and its
-// backup decides the rest.
+// replica decides the rest.
 func TestOwnerDiesDuringOperation(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		n1, _ := w.Pair(loginRules("local"))
@@ -142,7 +142,7 @@ func TestOwnerDiesDuringOperation(t *testing.T) {
 // are taken only if none refuses.
 func TestOperationInOneHop(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
-		n, _ := w.WithoutBackup(loginRules("local"))
+		n, _ := w.WithoutReplica(loginRules("local"))
 		account := partAt(n, "n2", "account")
 		of := func(channel, more string) string {
 			return `{"subject":{"account":"` + account + `","channel":"` + channel + `"` + more + `}}`

@@ -13,7 +13,7 @@ import (
 // If the owner answers, nothing is degraded. The counters show where each group was decided.
 func TestOwnerElsewhereAnswers(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
-		n, _ := w.WithoutBackup(callerAndEmail("deny"))
+		n, _ := w.WithoutReplica(callerAndEmail("deny"))
 		near, far, farMail := n.Account("n1"), n.Account("n2"), emailOwnedBy(n, "n2")
 		const allowed = `{"allowed":true,"headers":{},"effects":[],"degraded":false,"buckets":[` + callerBuckets + `]}`
 		same(t, "elsewhere", n.Decide(plainOf(far, "")), allowed)
@@ -32,7 +32,7 @@ func TestOwnerElsewhereAnswers(t *testing.T) {
 
 func TestSilentOwnerCountsAsTimeout(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
-		n, _ := w.WithoutBackup(callerAndEmail("deny"))
+		n, _ := w.WithoutReplica(callerAndEmail("deny"))
 		w.Net.Cut("n1", "n2")
 		defer w.Net.Heal("n1", "n2")
 		same(t, "answer", n.Decide(plainOf(n.Account("n2"), "")), denied)

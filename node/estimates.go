@@ -7,7 +7,7 @@ import (
 
 // describeEstimates returns the text of the fault that the node estimates, or "" if it does not.
 func (n *Node) describeEstimates() string {
-	wrong := n.cluster.EstimateErrors()
+	wrong := n.cluster.SketchErrors()
 	if n.cluster.Room().Sketch().Bytes() == 0 && wrong.Exhausted == 0 {
 		return ""
 	}

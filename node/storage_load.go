@@ -52,7 +52,7 @@ func (s *storage) load(lostRecordsRemedy string) (loadedState, error) {
 // checkReadable returns an error if the node may not read one of its files, as after a run as root. Such a file is sound, and
 // the operator can make it readable at once, so the node must not serve without its content.
 func (s *storage) checkReadable() error {
-	for _, path := range []string{s.paths.Snapshot, s.paths.Changes, s.paths.Records, s.paths.Estimates, s.paths.Notices} {
+	for _, path := range []string{s.paths.Snapshot, s.paths.Changes, s.paths.Records, s.paths.Sketch, s.paths.Notices} {
 		f, err := os.Open(path)
 		if errors.Is(err, fs.ErrPermission) {
 			return fmt.Errorf("%w. %s", err, ownerRemedy(s.paths.Snapshot))
@@ -88,9 +88,9 @@ func (s *storage) continueSnapshot(info snapshot.Info, loadErr error) {
 
 // loadEstimates only logs a failure, because a fail-over loses as much.
 func (s *storage) loadEstimates() {
-	if err := s.cluster.Disk().LoadEstimates(s.paths.Snapshot, s.cluster.Room().Sketch()); err != nil {
+	if err := s.cluster.Disk().LoadSketch(s.paths.Snapshot, s.cluster.Room().Sketch()); err != nil {
 		s.log.Warn("cannot load the estimates, so keys that had no room get their limits once more",
-			"file", s.paths.Estimates, "error", err, "hint", "the next save replaces the file; if this recurs, check the disk")
+			"file", s.paths.Sketch, "error", err, "hint", "the next save replaces the file; if this recurs, check the disk")
 	}
 }
 

@@ -37,7 +37,7 @@ func (s *storage) saveSnapshot() error {
 }
 
 func (s *storage) saveEstimates() error {
-	return s.cluster.Disk().SaveEstimates(s.paths.Snapshot, s.cluster.Room().Sketch())
+	return s.cluster.Disk().SaveSketch(s.paths.Snapshot, s.cluster.Room().Sketch())
 }
 
 // saveChanges adds to the change log, with a new note if the saved one is outdated.

@@ -35,11 +35,11 @@ func (e *JoinError) Unwrap() error { return e.Err }
 // Alone reports whether this node has other seeds or failed members, but sees no living member.
 // Such a node may be cut off from members that still decide. A node is not alone if its seeds lead
 // only to itself, or if the last other member left in good order.
-func (r *Ring) Alone() bool { return r.roster.alone.Load() }
+func (r *Ring) Alone() bool { return r.members.alone.Load() }
 
 // JoinErrors returns why this node cannot join its seeds and failed members, as of the last
 // attempt.
-func (r *Ring) JoinErrors() []*JoinError { return r.roster.joinErrors() }
+func (r *Ring) JoinErrors() []*JoinError { return r.members.joinErrors() }
 
 // plainErrors translates the errors of the gossip library. The first entry whose part occurs in an error's text gives the cause.
 var plainErrors = []struct {

@@ -159,7 +159,7 @@ func TestNotAloneAfterLastFailedMemberIsForgotten(t *testing.T) {
 
 // Two nodes are dead, and the last living one has left in good order.
 func TestForgetDoesNotMakeNodeAlone(t *testing.T) {
-	r, now := newRoster(), time.Now()
+	r, now := newMemberTable(), time.Now()
 	for _, name := range []string{"n2", "n3", "n4"} {
 		r.alive(Member{Name: name, State: Active})
 	}

@@ -58,7 +58,7 @@ func (o overtaken) NodeMeta(limit int) []byte {
 
 func TestOlderChangeDoesNotOverruleAConcurrentOne(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
-		r := &Ring{config: w.config(1), roster: newRoster()}
+		r := &Ring{config: w.config(1), members: newMemberTable()}
 		r.config.Log = slog.New(slog.DiscardHandler)
 		err := r.setSelf(r.config.Self)
 		if err != nil {

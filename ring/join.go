@@ -55,7 +55,7 @@ func (r *Ring) Join(ctx context.Context) error {
 			// The node that has the name may be dying.
 		case refusal != nil:
 			return refusal
-		case complete || r.roster.anyAlive() || waited >= r.config.JoinTimeout:
+		case complete || r.members.anyAlive() || waited >= r.config.JoinTimeout:
 			// An answer is not enough: the seed may be this node itself.
 			r.publish() // the caller must not take itself for the only member
 			r.workers.Go(r.rejoin)
@@ -75,16 +75,16 @@ func (r *Ring) rejoin() {
 		select {
 		case <-r.leaving.Done():
 			return
-		case address := <-r.doubts:
+		case address := <-r.refreshes:
 			r.collectJoins()
 			r.beginJoin(address, maxJoinTimeout) // it answers calls, so there is no reason to give up early
 			if !pause(r.leaving, joinPause) {    // so that many doubts cause few attempts
 				return
 			}
 		case <-time.After(rejoinLeast + rand.N(rejoinMost-rejoinLeast)):
-			r.roster.forgetOld(time.Now())
+			r.members.forgetOld(time.Now())
 			_, err = r.joinMissing(r.leaving)
-			r.doubtJoining()
+			r.refreshJoining()
 		}
 		if err != nil {
 			r.config.Log.Debug("a member is missing", "error", err)
@@ -92,12 +92,12 @@ func (r *Ring) rejoin() {
 	}
 }
 
-// doubtJoining has this node exchange its state with one of the members that seem to be joining. If many start together, the
+// refreshJoining has this node exchange its state with one of the members that seem to be joining. If many start together, the
 // news that one is active can miss a node, and the library would repair that only after 5 to 10 seconds.
-func (r *Ring) doubtJoining() {
-	joining := slices.DeleteFunc(r.roster.all(), func(m Member) bool { return m.State != Joining })
+func (r *Ring) refreshJoining() {
+	joining := slices.DeleteFunc(r.members.all(), func(m Member) bool { return m.State != Joining })
 	if len(joining) > 0 {
-		r.Doubt(joining[rand.IntN(len(joining))].Name)
+		r.Refresh(joining[rand.IntN(len(joining))].Name)
 	}
 }
 
@@ -134,7 +134,7 @@ func (r *Ring) joinMissing(ctx context.Context) (complete bool, err error) {
 		}
 	}
 	if ctx.Err() == nil {
-		r.roster.setMissing(failures, time.Now())
+		r.members.setMissing(failures, time.Now())
 	}
 	return complete, errors.Join(errs...)
 }
@@ -176,7 +176,7 @@ func (r *Ring) collectJoins() {
 // noteJoin remembers an address as an alias if a join there has succeeded, although no member has that address.
 func (r *Ring) noteJoin(address string) {
 	isThere := func(m Member) bool { return m.Gossip == address }
-	if r.joins[address].err == nil && !slices.ContainsFunc(r.roster.all(), isThere) {
+	if r.joins[address].err == nil && !slices.ContainsFunc(r.members.all(), isThere) {
 		r.aliases[address] = time.Now()
 	}
 }
@@ -195,7 +195,7 @@ func (r *Ring) missing() (needed, spare []string, failures []*JoinError) {
 		spare = append(spare, other...)
 	}
 	seen := map[string]bool{self: true}
-	for _, m := range r.roster.all() {
+	for _, m := range r.members.all() {
 		if m.State == Failed {
 			needed = append(needed, m.Gossip)
 		} else {
@@ -238,7 +238,7 @@ func (r *Ring) checkPeers() error {
 		needed, spare := s.addresses(r.Self().Gossip)
 		addresses = slices.Concat(addresses, needed, spare)
 	}
-	for _, m := range r.roster.all() {
+	for _, m := range r.members.all() {
 		addresses = append(addresses, m.Gossip)
 	}
 	for _, address := range addresses {

@@ -42,12 +42,12 @@ func TestRefutedDeathIsInNoView(t *testing.T) {
 		a, b := w.start(1), w.start(2)
 		w.start(3)
 		time.Sleep(time.Second)
-		a.roster.gone("n2", time.Now())
+		a.members.gone("n2", time.Now())
 		time.Sleep(249 * time.Millisecond)
 		if got := states(a); got != "n1:active n2:active n3:active" {
 			t.Errorf("before the member could refute its death: %s", got)
 		}
-		a.roster.alive(b.Self())
+		a.members.alive(b.Self())
 		time.Sleep(2 * time.Millisecond)
 		if got := states(a); got != "n1:active n2:active n3:active" {
 			t.Errorf("afterwards: %s", got)

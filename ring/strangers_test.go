@@ -96,7 +96,7 @@ func TestMemberThatHasLeftStaysAway(t *testing.T) {
 }
 
 func TestLimitsMembers(t *testing.T) {
-	r := newRoster()
+	r := newMemberTable()
 	start := time.Unix(1_767_225_600, 0)
 	has := func(name string) bool {
 		return slices.ContainsFunc(r.all(), func(m Member) bool { return m.Name == name })
@@ -122,8 +122,8 @@ func TestLimitsMembers(t *testing.T) {
 	}
 }
 
-func TestRosterRemembersRunsThatHaveLeft(t *testing.T) {
-	r := newRoster()
+func TestMemberTableRemembersRunsThatHaveLeft(t *testing.T) {
+	r := newMemberTable()
 	start := time.Unix(1_767_225_600, 0)
 	m := Member{Name: "n5", State: Leaving, Boot: 5}
 	r.alive(m)
@@ -143,7 +143,7 @@ func TestRosterRemembersRunsThatHaveLeft(t *testing.T) {
 
 // The first node has no seeds. It restarts so fast that no other node sees it die, and is alone
 // until another node doubts its old run.
-func TestDoubtRejoinsMember(t *testing.T) {
+func TestRefreshRejoinsMember(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		none := func(c *Config) { c.Seeds = nil }
 		a := w.start(1, none)
@@ -151,8 +151,8 @@ func TestDoubtRejoinsMember(t *testing.T) {
 		w.within(time.Second, "both see both", agree("n1:active n2:active", a, b))
 		w.crash(1)
 		a = w.start(1, none)
-		b.Doubt("nobody")
-		b.Doubt("n1")
+		b.Refresh("nobody")
+		b.Refresh("n1")
 		took := w.within(time.Second, "they are one cluster again", func() bool {
 			m, _ := b.View().Member("n1")
 			return m.Boot == a.Self().Boot && agree("n1:active n2:active", a, b)()

@@ -19,7 +19,7 @@ func unfinishedMessage(m Member) string { return fmt.Sprint("unfinished ", m.Boo
 func (r *Ring) announceUnfinished() {
 	message := []byte(unfinishedMessage(r.Self()))
 	for range unfinishedRepeats {
-		for _, m := range r.roster.all() {
+		for _, m := range r.members.all() {
 			to := memberlist.Address{Addr: m.Gossip, Name: m.Name}
 			_ = r.gossip.SendToAddress(to, message) // this node could do nothing about an error
 		}
@@ -28,12 +28,12 @@ func (r *Ring) announceUnfinished() {
 }
 
 // noteUnfinished handles the message of announceUnfinished, and ignores any other.
-func (r *roster) noteUnfinished(message string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for name, m := range r.members {
+func (t *memberTable) noteUnfinished(message string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for name, m := range t.members {
 		if m.State == Leaving && message == unfinishedMessage(m) {
-			r.unfinished[name] = true
+			t.unfinished[name] = true
 		}
 	}
 }

@@ -122,7 +122,7 @@ func TestSpreadsPartitionsEvenly(t *testing.T) {
 }
 
 // The replica would own the partition if the owner were gone.
-func TestBackupIsNextOwner(t *testing.T) {
+func TestReplicaIsNextOwner(t *testing.T) {
 	for _, n := range []int{2, 3, 5, 8, 16} {
 		all := names(n)
 		v := holders(ring.NewView(active(all...)))

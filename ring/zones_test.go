@@ -29,7 +29,7 @@ func inZones(v *ring.View, letters string) *ring.View {
 	return v.WithZones(func(m ring.Member) string { return strings.Trim(string(letters[m.Name[1]-'1']), "-") })
 }
 
-func TestZonesMoveOnlyBackupsInTheOwnersZone(t *testing.T) {
+func TestZonesMoveOnlyReplicasInTheOwnersZone(t *testing.T) {
 	views := map[int]*ring.View{} // they take long to make
 	rapid.Check(t, func(t *rapid.T) {
 		letters := rapid.StringMatching(`[abc-]{1,9}`).Draw(t, "zones")
@@ -57,7 +57,7 @@ func TestZonesMoveOnlyBackupsInTheOwnersZone(t *testing.T) {
 	})
 }
 
-func TestZonesSpreadBackups(t *testing.T) {
+func TestZonesSpreadReplicas(t *testing.T) {
 	for letters, want := range map[string]string{
 		"------":    "[138 192 183 183 158 167]",
 		"aabbcc":    "[148 198 165 166 153 191]",

@@ -96,8 +96,8 @@ const (
 	maxQueue = 4 * MaxFrame
 	// maxConnections is how many connections one server may have open at once.
 	maxConnections = 1024
-	// maxStrangers is how many of a server's connections may be without a complete handshake.
-	maxStrangers = 256
+	// maxHandshaking is how many of a server's connections may be without a complete handshake.
+	maxHandshaking = 256
 	// maxLater is how many requests and queries of one server may wait in goroutines of their own.
 	maxLater = 4096
 )

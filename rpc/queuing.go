@@ -15,7 +15,7 @@ func (e *encoder) queuing(q leaky.Queuing) {
 
 func (d *decoder) queuing() (q leaky.Queuing) {
 	d.array("queuing", 3, 3, 1)
-	q.Waited = d.span("waited")
+	q.Waited = d.duration("waited")
 	q.Length = int32(d.uint("queue", leaky.MaxQueue))
 	d.flags("flags", &q.KeepsPlace)
 	return q

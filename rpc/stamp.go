@@ -10,8 +10,8 @@ import (
 // MaxChunk is the longest [Stamp].Chunk, in bytes.
 const MaxChunk = 64 << 10
 
-// mostStamp is the most bytes of a stamp without its chunk. The length of a chunk of exactly MaxChunk takes two more.
-const mostStamp = 50
+// maxStampHead is the most bytes of a stamp without its chunk. The length of a chunk of exactly MaxChunk takes two more.
+const maxStampHead = 50
 
 // Stamp says which state of a partition a message is about, and may carry a piece of its encoded lineage. The replies to a
 // survey of package holder use Lineage, Number and Clock for other values.
@@ -40,7 +40,7 @@ func (s *Stamp) size() int {
 	if s.Lineage == 0 {
 		return 0
 	}
-	return mostStamp + len(s.Chunk)
+	return maxStampHead + len(s.Chunk)
 }
 
 // Elements of a stamp, without and with an encoding.

@@ -37,14 +37,14 @@ func writeTrailer(w io.Writer, chunks iter.Seq[[]byte]) error {
 }
 
 // add adds the piece of an entry, and reports whether it has one. A nil trailer drops the piece.
-func (a *Trailer) add(entry []byte) bool {
+func (t *Trailer) add(entry []byte) bool {
 	if entry[markAt]&trailerMark == 0 {
 		return false
 	}
-	if a == nil {
+	if t == nil {
 		return true
 	}
-	size := len(a.Data) + min(int(entry[markAt]&^trailerMark), maxPiece)
-	a.Data = append(append(a.Data, entry[:markAt]...), entry[markAt+1:]...)[:size]
+	size := len(t.Data) + min(int(entry[markAt]&^trailerMark), maxPiece)
+	t.Data = append(append(t.Data, entry[:markAt]...), entry[markAt+1:]...)[:size]
 	return true
 }

@@ -63,7 +63,7 @@ func (g *group) keepParts(action leaky.Action) {
 // The scarcest may be a caller's own, and the race may be for the second. If its losers took the third at the same
 // time, they could exhaust that for a moment.
 //
-// The first round can be enough if all counts are large and less than half full, see plenty.go.
+// The first round can be enough if all counts are large and less than half full, see guard.go.
 func (e *Executor) takeAll(ctx context.Context, txns []*Txn, opts Options) {
 	take := Round{Options: opts, Action: leaky.TakeAll}
 	if slices.ContainsFunc(txns, func(t *Txn) bool { return t.groupEnd(0) < len(t.Checks) }) {
@@ -111,7 +111,7 @@ func (e *Executor) peek(ctx context.Context, opts Options, first bool) {
 		}
 	}
 	opts.MoreFollows = true
-	if round := (Round{Options: opts, Action: leaky.Peek}); first && e.expectsPlenty() {
+	if round := (Round{Options: opts, Action: leaky.Peek}); first && e.canGuard() {
 		e.sendGuarded(ctx, round)
 	} else {
 		e.send(ctx, round)
@@ -146,7 +146,7 @@ func (e *Executor) take(ctx context.Context, round Round) {
 func (e *Executor) addDue(t *Txn, rounds int) {
 	at, fewest := t.scarcest()
 	isFirst := rounds == 0 && fewest < math.MaxInt64
-	isNearLimit := rounds < maxSingly && fewest < minPlenty
+	isNearLimit := rounds < maxSingly && fewest < burstRequests
 	if isFirst || isNearLimit {
 		e.add(t, at, t.groupEnd(at))
 		return

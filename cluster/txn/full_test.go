@@ -94,7 +94,7 @@ func TestTakeIsTakenOnlyIfTheHolderHasCountedIt(t *testing.T) {
 	}
 }
 
-func TestLoserOfARaceGetsItsEstimatedUnitBack(t *testing.T) {
+func TestLoserOfARaceGetsItsApproximatedUnitBack(t *testing.T) {
 	first, second := checkOfTwoHours(leaky.Bucket, 1, 1), checkOfTwoHours(leaky.Bucket, 2, 2)
 	second.Partition = 1
 	table := fullStore(shard.Approximate)

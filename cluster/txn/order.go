@@ -13,7 +13,7 @@ import (
 // claim is what the earlier transactions of a round may still take from one count. Both fields are weights.
 type claim struct {
 	taken int64 // taken is the sum of what these transactions may take. It is 0 if none of them claims the count.
-	room  int64 // room is the least that any of them has found left. They can have different limits.
+	left  int64 // left is the least that any of them has found left. They can have different limits.
 }
 
 // weight returns how much of a count so many units take. In a count that drains, that depends on the check's limit.
@@ -26,15 +26,15 @@ func weight(c *leaky.Check, units int64) int64 {
 
 // with returns the claim after a further check, which has found so many units left.
 func (earlier claim) with(c *leaky.Check, remaining int64) claim {
-	next := claim{taken: weight(c, c.Cost), room: weight(c, remaining)}
+	next := claim{taken: weight(c, c.Cost), left: weight(c, remaining)}
 	if earlier.taken > 0 {
 		next.taken = min(next.taken+earlier.taken, math.MaxInt64/2)
-		next.room = min(next.room, earlier.room)
+		next.left = min(next.left, earlier.left)
 	}
 	return next
 }
 
-func (c claim) fits() bool { return c.taken <= c.room }
+func (c claim) fits() bool { return c.taken <= c.left }
 
 // penaltyUse is what the earlier transactions of a round may still do with a key that has block_for.
 type penaltyUse struct {
@@ -177,11 +177,11 @@ func (e *Executor) waitsForPenalties(t *Txn) bool {
 // notePenalties notes what a peeked transaction may still do with penalties.
 func (e *Executor) notePenalties(t *Txn) {
 	for i := range t.Checks {
-		if b := t.Checks[i].Penalty; b != nil {
-			use := e.penalties[b.Fingerprint]
+		if penalty := t.Checks[i].Penalty; penalty != nil {
+			use := e.penalties[penalty.Fingerprint]
 			use.starts = use.starts || e.mayStartPenalty(t, i)
 			use.passes = use.passes || t.mayPass(i)
-			e.penalties[b.Fingerprint] = use
+			e.penalties[penalty.Fingerprint] = use
 		}
 	}
 }

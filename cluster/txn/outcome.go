@@ -26,7 +26,7 @@ const (
 	NotReached   Cause = iota // an earlier check refused, so there is no result
 	Unreachable               // no node decided; the result follows from the options
 	Full                      // the node has no room for the count, and no estimate
-	Estimated                 // the holder has decided by an estimate, which may be too high
+	Approximated              // the holder has decided by an estimate, which may be too high
 	DecidedAlone              // no holder answered, so this node decided
 	Decided                   // the holder decided
 )
@@ -38,7 +38,7 @@ const UnknownWait = time.Second
 func (o *Outcome) Answered() bool { return o.Cause >= Full }
 
 // Computed reports whether the result is that of a bucket, exact or not.
-func (o *Outcome) Computed() bool { return o.Cause >= Estimated }
+func (o *Outcome) Computed() bool { return o.Cause >= Approximated }
 
 // AtHolder reports whether the holder has counted the check, exactly or by an estimate, so that a refund finds the units of a take.
 func (o *Outcome) AtHolder() bool { return o.Cause == Decided || o.Remedy == leaky.Stored }
@@ -127,9 +127,9 @@ func (r *Round) withoutRoom(c *leaky.Check, o *Outcome) {
 		o.Allowed = o.Allowed && !(r.Action == leaky.Charge && r.ChargesRefuse)
 	case r.OnFull == shard.Admit:
 	case refuses && o.RetryAfter > 0: // even a bill can meet this, because a holder of release 0.22 takes no window for one
-		o.Cause = Estimated
+		o.Cause = Approximated
 	case !refuses && !c.Billed:
-		o.Cause = Estimated
+		o.Cause = Approximated
 	}
 }
 

@@ -52,8 +52,8 @@ type Limits struct {
 // overloadFactor allows for thousands of connections, among which one garbage collection can hold up a heartbeat for 100 ms.
 const overloadFactor = 2
 
-// Calm returns the limits for a forward timeout that apply while neither node is overloaded.
-func Calm(forward time.Duration) Limits { return derive(forward, 1) }
+// Normal returns the limits for a forward timeout that apply while neither node is overloaded.
+func Normal(forward time.Duration) Limits { return derive(forward, 1) }
 
 // Overloaded returns the limits that apply while either node is overloaded.
 func Overloaded(forward time.Duration) Limits { return derive(forward, overloadFactor) }

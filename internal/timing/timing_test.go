@@ -39,13 +39,13 @@ func TestTimesFitTogether(t *testing.T) {
 
 	// With a longer forward timeout, a client's timeout below 900 ms, or a cluster at rest, a call may instead wait
 	// for a hung node as it would for a healthy one.
-	below(Calm(defaultForward).Silence, trustedPing, "behind one address, nodes must notice a hang before a client trusts a ping")
-	below(Calm(defaultForward).Silence, Stale, "a node must notice each of its pauses that makes a take stale")
+	below(Normal(defaultForward).Silence, trustedPing, "behind one address, nodes must notice a hang before a client trusts a ping")
+	below(Normal(defaultForward).Silence, Stale, "a node must notice each of its pauses that makes a take stale")
 	below(Overloaded(defaultForward).Call, shareOfThree, "a node must ask the replica before its client moves on")
-	below(Calm(defaultForward).Deaf, clientTimeout*3/4, "a node must give up on a deaf peer before a patient client moves on")
+	below(Normal(defaultForward).Deaf, clientTimeout*3/4, "a node must give up on a deaf peer before a patient client moves on")
 
 	for _, forward := range []time.Duration{ms, defaultForward, 250 * ms, time.Minute} {
-		for _, l := range []Limits{Calm(forward), Overloaded(forward)} {
+		for _, l := range []Limits{Normal(forward), Overloaded(forward)} {
 			atMost(l.Silence, l.MaxSilence, "a broken connection counts as MaxSilence, and must make a peer silent at once")
 			atMost(l.Call, l.Silence, "a call must not wait for a peer whose replica may have taken over")
 			atMost(Beat+100*ms, l.Silence, "a CPU limit stops a healthy peer for most of 100 ms")
@@ -59,10 +59,10 @@ func TestTimesFitTogether(t *testing.T) {
 // The comment of package holder has these figures.
 func TestLimitsGrowWithTheForwardTimeout(t *testing.T) {
 	for want, limits := range map[string]Limits{
-		"{100ms 150ms 70ms 40ms 300ms 20ms 300ms 700ms}":   Calm(20 * ms),
-		"{100ms 150ms 150ms 40ms 300ms 100ms 300ms 700ms}": Calm(defaultForward),
+		"{100ms 150ms 70ms 40ms 300ms 20ms 300ms 700ms}":   Normal(20 * ms),
+		"{100ms 150ms 150ms 40ms 300ms 100ms 300ms 700ms}": Normal(defaultForward),
 		"{200ms 300ms 300ms 80ms 600ms 200ms 300ms 700ms}": Overloaded(defaultForward),
-		"{1s 1.05s 1.05s 400ms 3s 1s 3s 7s}":               Calm(time.Second),
+		"{1s 1.05s 1.05s 400ms 3s 1s 3s 7s}":               Normal(time.Second),
 	} {
 		if got := fmt.Sprint(limits); got != want {
 			t.Errorf("got %s, want %s", got, want)

@@ -22,7 +22,7 @@ func Used(rule *leaky.Rule, o *txn.Outcome) int64 {
 // Debt returns the units that a bucket holds beyond its limit, rounded up.
 func Debt(rule *leaky.Rule, o *txn.Outcome) int64 {
 	remaining, resetAfter := o.Counted()
-	if o.Cause == txn.Estimated { // its units return later than those of a count
+	if o.Cause == txn.Approximated { // its units return later than those of a count
 		return o.Excess
 	}
 	if remaining > 0 || resetAfter <= rule.Window() || !rule.Traits().Owes() {

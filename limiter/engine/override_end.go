@@ -23,7 +23,7 @@ func (e *Engine) ShortenWait(from LimitSource, c *leaky.Check, o *txn.Outcome, n
 	if c.Penalty != nil { // the outcome does not say how much of its wait is a penalty
 		return
 	}
-	if o.Cause == txn.Estimated { // nor when the units of an estimate return
+	if o.Cause == txn.Approximated { // nor when the units of an estimate return
 		return
 	}
 	ends := make([]int64, 0, 8)

@@ -194,7 +194,7 @@ func interruptJoin(f *fleet, node int) {
 }
 
 // crash kills a node while API servers use the Go client. No call may fail. A bucket may exceed its
-// limit only by the requests since the backups last had all changes.
+// limit only by the requests since the replicas last had all changes.
 func crash(f *fleet, node, from, to int) {
 	f.T.Helper()
 	const known = 15
@@ -266,7 +266,7 @@ func hang(f *fleet, node, from, to int) {
 	f.Spend(from, to, fleetLimit-2)
 	d := f.Hide(node)
 	f.Signal(d, syscall.SIGSTOP)
-	// The backups take over after the forward timeout, and again when the node counts as failed.
+	// The replicas take over after the forward timeout, and again when the node counts as failed.
 	time.Sleep(6 * time.Second)
 	eventually(f.T, "the others see that a node has failed", func() bool {
 		for other := range f.Shown {

@@ -121,7 +121,7 @@ func (l *ledger) replace(node int, v version) {
 	l.spend()
 }
 
-// killSettled kills a node when the backups have all its counts.
+// killSettled kills a node when the replicas have all its counts.
 func (l *ledger) killSettled(node int) {
 	l.T.Helper()
 	l.settle()
@@ -213,7 +213,7 @@ func (l *ledger) metrics(node int) map[string]float64 {
 	return values
 }
 
-// settle waits until the primary or else each node has partitions, each partition has a complete backup, and no further copy
+// settle waits until the primary or else each node has partitions, each partition has a complete replica, and no further copy
 // is left. A copy from a snapshot stays until it is merged, so no merge can change a count afterwards.
 func (l *ledger) settle() {
 	l.T.Helper()

@@ -95,7 +95,7 @@ func switchAllAtOnce(t *testing.T, old, current version) {
 	}
 }
 
-// refundInMixedCluster checks that refunds and releases reach the backups of the other version. No node
+// refundInMixedCluster checks that refunds and releases reach the replicas of the other version. No node
 // restarts, because its snapshot would conceal a loss.
 func refundInMixedCluster(t *testing.T, old, current version) {
 	for _, versions := range [][]version{{old, current, current}, {current, old, old}} {

@@ -26,7 +26,7 @@ type Node interface {
 	// Backup returns the counts of a partition that this node holds, or with orReplica of one whose replica it has.
 	Backup(partition uint32, orReplica bool) (merge.Lineage, bool)
 	// RestoreBackup compares or merges a partition. It returns 0 unless this node holds the partition.
-	RestoreBackup(ctx context.Context, r *merge.Record, apply bool) merge.Overlap
+	RestoreBackup(ctx context.Context, r *merge.Delta, apply bool) merge.Overlap
 	// SpreadBlocks exchanges blocks with all members, beginning with the changes.
 	SpreadBlocks(ctx context.Context, changes ...blocks.Entry)
 	// GatherBlocks fetches the blocks of all living members, and returns those that have not sent them.
@@ -74,23 +74,23 @@ type Service struct {
 
 // New returns a service that answers the queries of other members.
 func New(local membership.Local, members membership.Members, node Node, records *recordsync.Store) *Service {
-	a := &Service{local: local, members: members, node: node, records: records, limiter: noLimiter{}}
-	a.saver = &saver{save: a.saveRestored}
-	partitions := &pieces.Server{Handle: a.answerPartition, MaxText: queryHead + backupfile.MaxFrame}
+	s := &Service{local: local, members: members, node: node, records: records, limiter: noLimiter{}}
+	s.saver = &saver{save: s.saveRestored}
+	partitions := &pieces.Server{Handle: s.answerPartition, MaxText: queryHead + backupfile.MaxFrame}
 	partitionQuery.Handle(members, partitions.Answer)
-	restoringQuery.Handle(members, a.answerRestoring)
-	saveQuery.Handle(members, a.saver.answer)
-	mergeNoteQuery.Handle(members, func(_ context.Context, note string) (string, error) { return a.limiter.MergeNote(note), nil })
-	return a
+	restoringQuery.Handle(members, s.answerRestoring)
+	saveQuery.Handle(members, s.saver.answer)
+	mergeNoteQuery.Handle(members, func(_ context.Context, note string) (string, error) { return s.limiter.MergeNote(note), nil })
+	return s
 }
 
 // SetLimiter must be called before the cluster opens.
-func (a *Service) SetLimiter(l Limiter) { a.limiter = l }
+func (s *Service) SetLimiter(l Limiter) { s.limiter = l }
 
 // blocked returns the number of blocked callers.
-func (a *Service) blocked() (n int) {
-	at := a.local.Clock()
-	for _, e := range a.local.Blocks.Entries() {
+func (s *Service) blocked() (n int) {
+	at := s.local.Clock()
+	for _, e := range s.local.Blocks.Entries() {
 		if e.Until > at {
 			n++
 		}

@@ -40,9 +40,9 @@ const (
 
 // askHolder sends a query about a partition to the members until one has an answer. If none has, it returns nil, and
 // an error if one has rejected the query. Asking again would not help then.
-func (a *Service) askHolder(ctx context.Context, op byte, partition uint32, frame []byte) ([]byte, error) {
+func (s *Service) askHolder(ctx context.Context, op byte, partition uint32, frame []byte) ([]byte, error) {
 	question := append(binary.BigEndian.AppendUint32([]byte{op}, partition), frame...)
-	answer, err := a.answerPartition(ctx, question)
+	answer, err := s.answerPartition(ctx, question)
 	if len(answer) > 0 {
 		return answer, nil
 	}
@@ -52,9 +52,9 @@ func (a *Service) askHolder(ctx context.Context, op byte, partition uint32, fram
 			rejection = fmt.Errorf("node %q rejects the request: %s", member, reason)
 		}
 	}
-	note(a.local.Self.Name, err)
-	peers := membership.Living(a.members)
-	owner := a.node.Owner(partition)
+	note(s.local.Self.Name, err)
+	peers := membership.Living(s.members)
+	owner := s.node.Owner(partition)
 	if at := slices.IndexFunc(peers, func(p membership.Peer) bool { return p.Node().Name == owner }); at > 0 {
 		peers[0], peers[at] = peers[at], peers[0]
 	}
@@ -84,25 +84,25 @@ func rejected(err error) (reason string, ok bool) {
 	return failure.Text, true
 }
 
-func (a *Service) answerPartition(ctx context.Context, question []byte) ([]byte, error) {
+func (s *Service) answerPartition(ctx context.Context, question []byte) ([]byte, error) {
 	if len(question) < queryHead || binary.BigEndian.Uint32(question[1:]) >= ring.Partitions {
 		return nil, errQuery
 	}
 	switch op, partition := question[0], binary.BigEndian.Uint32(question[1:]); op {
 	case opRead, opReadReplica:
-		return a.frameOf(partition, op == opReadReplica), nil
+		return s.frameOf(partition, op == opReadReplica), nil
 	case opCompare, opMerge:
-		if !a.node.Holds(partition) { // which saves decoding
+		if !s.node.Holds(partition) { // which saves decoding
 			return nil, nil
 		}
-		r, err := decodePartition(question[queryHead:], a.local.LoadingClock())
+		delta, err := decodePartition(question[queryHead:], s.local.LoadingClock())
 		if err != nil {
 			return nil, &rpc.Error{Code: rpc.CodeInvalid, Text: "cannot decode the partition: " + err.Error()}
 		}
-		if r.Partition != partition {
+		if delta.Partition != partition {
 			break
 		}
-		if overlap := a.node.RestoreBackup(ctx, &r, op == opMerge); overlap != 0 {
+		if overlap := s.node.RestoreBackup(ctx, &delta, op == opMerge); overlap != 0 {
 			return []byte{byte(overlap)}, nil
 		}
 		return nil, nil
@@ -113,13 +113,13 @@ func (a *Service) answerPartition(ctx context.Context, question []byte) ([]byte,
 var errQuery = &rpc.Error{Code: rpc.CodeInvalid, Text: "malformed query about a backup"}
 
 // frameOf returns the frame of a partition, or nil.
-func (a *Service) frameOf(partition uint32, orReplica bool) []byte {
-	lineage, ok := a.node.Backup(partition, orReplica)
+func (s *Service) frameOf(partition uint32, orReplica bool) []byte {
+	lineage, ok := s.node.Backup(partition, orReplica)
 	if !ok {
 		return nil
 	}
-	r := merge.Record{Partition: partition, Revises: true, Lineage: lineage}
-	return r.Append(clockBytes(a.local.SavingClock()))
+	delta := merge.Delta{Partition: partition, Revises: true, Lineage: lineage}
+	return delta.Append(clockBytes(s.local.SavingClock()))
 }
 
 func clockBytes(clock snapshot.Clock) []byte {
@@ -134,28 +134,28 @@ func cutClock(frame []byte) (clock snapshot.Clock, rest []byte, ok bool) {
 }
 
 // decodePartition converts the frame of a partition to this node's clock.
-func decodePartition(frame []byte, now snapshot.Clock) (merge.Record, error) {
+func decodePartition(frame []byte, now snapshot.Clock) (merge.Delta, error) {
 	saved, rest, ok := cutClock(frame)
 	_, shift := now.Since(saved)
-	records, err := merge.DecodeRecords(rest, shift)
+	records, err := merge.DecodeDeltas(rest, shift)
 	if !ok || err != nil || len(records) != 1 {
-		return merge.Record{}, cmp.Or(err, merge.ErrInvalid)
+		return merge.Delta{}, cmp.Or(err, merge.ErrInvalid)
 	}
-	r := records[0]
-	if r.Partition >= ring.Partitions || len(r.Lineage.Parts) == 0 {
-		return merge.Record{}, merge.ErrInvalid
+	delta := records[0]
+	if delta.Partition >= ring.Partitions || len(delta.Lineage.Parts) == 0 {
+		return merge.Delta{}, merge.ErrInvalid
 	}
-	return r, nil
+	return delta, nil
 }
 
 // pause waits before partitions without a holder are tried again.
-func (a *Service) pause(ctx context.Context) error {
+func (s *Service) pause(ctx context.Context) error {
 	select {
 	case <-time.After(askHolderEvery):
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
-	case <-a.local.Closed:
+	case <-s.local.Closed:
 		return context.Canceled
 	}
 }

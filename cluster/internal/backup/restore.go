@@ -23,21 +23,21 @@ import (
 // cluster lacks, so it can be repeated after an error. It returns when the members have saved the result.
 //
 // The error is a [backupfile.FileError] or a [backupfile.Conflict] if the backup is refused.
-func (a *Service) Restore(ctx context.Context, from io.Reader, target backupfile.Target) (backupfile.Report, error) {
+func (s *Service) Restore(ctx context.Context, from io.Reader, target backupfile.Target) (backupfile.Report, error) {
 	file, err := backupfile.NewReader(from)
 	if err != nil {
 		return backupfile.Report{}, err
 	}
-	r := restoreRun{Service: a, file: file, merges: target.Confirm != ""}
+	r := restoreRun{Service: s, file: file, merges: target.Confirm != ""}
 	r.report = backupfile.Report{ID: file.Head.ID, Created: file.Head.Created, Restored: r.merges}
 	if err := r.checkHead(ctx, target); err != nil {
 		return backupfile.Report{}, err
 	}
 	if r.merges {
-		if err := a.takeTurn(ctx); err != nil {
+		if err := s.takeTurn(ctx); err != nil {
 			return backupfile.Report{}, err
 		}
-		defer a.endTurn()
+		defer s.endTurn()
 	}
 	if err := r.restoreFrames(ctx, target.Progress); err != nil {
 		return backupfile.Report{}, err
@@ -92,9 +92,9 @@ func (r *restoreRun) checkHead(ctx context.Context, target backupfile.Target) er
 }
 
 // refuseHashKey returns the error for a backup whose hash key has this mark, and is not the cluster's.
-func refuseHashKey(mark uint64) error {
+func refuseHashKey(keyDigest uint64) error {
 	const warning = "Do not change the hash-key of a cluster whose counts matter, because it would lose them"
-	if errors.Is(changelog.HashKeyError(mark), changelog.ErrNoSecret) {
+	if errors.Is(changelog.HashKeyError(keyDigest), changelog.ErrNoSecret) {
 		return backupfile.Conflict("the backup was written without a secret. " +
 			"Restore it into a new cluster whose --secret-file has a hash-key of 32 zeroes. " + warning)
 	}
@@ -261,7 +261,7 @@ const errEntangled = backupfile.Conflict("the cluster has an earlier state of th
 
 func (r *restoreRun) restorePartition(ctx context.Context, frame []byte) error {
 	now := r.local.LoadingClock()
-	record, err := decodePartition(frame, now)
+	delta, err := decodePartition(frame, now)
 	if err != nil {
 		return r.file.Damaged()
 	}
@@ -269,11 +269,11 @@ func (r *restoreRun) restorePartition(ctx context.Context, frame []byte) error {
 	if r.merges {
 		op = opMerge
 	}
-	overlap, err := r.sendPartition(ctx, op, record.Partition, frame)
+	overlap, err := r.sendPartition(ctx, op, delta.Partition, frame)
 	if err != nil {
 		return err
 	}
-	live, expired := record.Lineage.CountWords(now.Deciding)
+	live, expired := delta.Lineage.CountWords(now.Deciding)
 	outcome := r.report.Of(contentCounts)
 	outcome.Expired += expired
 	switch overlap {

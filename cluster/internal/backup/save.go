@@ -124,12 +124,12 @@ func isClosed(c <-chan struct{}) bool {
 }
 
 // saveRestored writes counts, blocks, calendars and records to this node's disk, if it has one.
-func (a *Service) saveRestored(note string) error {
+func (s *Service) saveRestored(note string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), savePatience)
 	defer cancel()
-	own := a.limiter.MergeNote(note) // again, to prolong the restored counters of edited periods
-	saved, err := a.node.SaveRestored(own)
-	unsynced := a.records.Sync(ctx)
+	own := s.limiter.MergeNote(note) // again, to prolong the restored counters of edited periods
+	saved, err := s.node.SaveRestored(own)
+	unsynced := s.records.Sync(ctx)
 	switch {
 	case errors.Is(unsynced, recordsync.ErrNoFile):
 		return err

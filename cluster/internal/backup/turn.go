@@ -22,36 +22,36 @@ const (
 )
 
 // Restoring reports whether this node runs a restore.
-func (a *Service) Restoring() bool { return a.restoring.Load() }
+func (s *Service) Restoring() bool { return s.restoring.Load() }
 
-func (a *Service) answerRestoring(context.Context, string) (string, error) {
-	if a.restoring.Load() {
+func (s *Service) answerRestoring(context.Context, string) (string, error) {
+	if s.restoring.Load() {
 		return isRestoring, nil
 	}
 	return "", nil
 }
 
 // takeTurn returns an error if another restore runs. Otherwise the caller must call endTurn.
-func (a *Service) takeTurn(ctx context.Context) error {
-	if a.restoring.Swap(true) {
-		return anotherRestore(a.local.Self.Name)
+func (s *Service) takeTurn(ctx context.Context) error {
+	if s.restoring.Swap(true) {
+		return anotherRestore(s.local.Self.Name)
 	}
-	for _, p := range membership.Living(a.members) {
+	for _, p := range membership.Living(s.members) {
 		if !p.Greeted() {
 			continue
 		}
-		if err := a.checkIdle(ctx, p); err != nil {
-			a.endTurn()
+		if err := s.checkIdle(ctx, p); err != nil {
+			s.endTurn()
 			return err
 		}
 	}
 	return nil
 }
 
-func (a *Service) endTurn() { a.restoring.Store(false) }
+func (s *Service) endTurn() { s.restoring.Store(false) }
 
 // checkIdle returns an error if the peer runs a restore. Of two nodes that begin together, the first by name goes on.
-func (a *Service) checkIdle(ctx context.Context, p membership.Peer) error {
+func (s *Service) checkIdle(ctx context.Context, p membership.Peer) error {
 	name := p.Node().Name
 	deadline := time.Now().Add(yieldPatience)
 	for {
@@ -63,10 +63,10 @@ func (a *Service) checkIdle(ctx context.Context, p membership.Peer) error {
 			return fmt.Errorf("cannot ask node %q whether it runs another restore: %w", name, err)
 		case answer != isRestoring:
 			return nil
-		case name < a.local.Self.Name, time.Now().After(deadline):
+		case name < s.local.Self.Name, time.Now().After(deadline):
 			return anotherRestore(name)
 		}
-		if err := a.pause(ctx); err != nil {
+		if err := s.pause(ctx); err != nil {
 			return err
 		}
 	}

@@ -27,13 +27,13 @@ const backupChunk = 32 << 10
 
 // Write writes the counts, blocks and records of the whole cluster as a stream. The backup has every
 // change from before the call, unless the result says that it is incomplete. After an error it has no end.
-func (a *Service) Write(ctx context.Context, to io.Writer, source backupfile.Source) (backupfile.End, error) {
-	origin := a.local.Origin
-	b := backupRun{Service: a, file: backupfile.NewWriter(to, backupfile.Head{
-		ID: rand.Text(), Created: a.local.Wall().UTC().Truncate(time.Second), Policy: source.Policy,
+func (s *Service) Write(ctx context.Context, to io.Writer, source backupfile.Source) (backupfile.End, error) {
+	origin := s.local.Origin
+	b := backupRun{Service: s, file: backupfile.NewWriter(to, backupfile.Head{
+		ID: rand.Text(), Created: s.local.Wall().UTC().Truncate(time.Second), Policy: source.Policy,
 		RingFormat: origin.Format, Partitions: origin.Partitions, HashKey: origin.HashKey,
 	})}
-	showing(source.Progress, func() {
+	withProgress(source.Progress, func() {
 		b.gather(ctx)
 		b.lacks(source.Incomplete()...)
 	})
@@ -47,14 +47,14 @@ func (a *Service) Write(ctx context.Context, to io.Writer, source backupfile.Sou
 		return backupfile.End{}, err
 	}
 	if len(b.end.Incomplete) == 0 {
-		showing(source.Progress, func() { b.lacks(source.Incomplete()...) })
+		withProgress(source.Progress, func() { b.lacks(source.Incomplete()...) })
 	}
 	b.warnOfAbsent()
 	return b.end, b.file.Close(b.end)
 }
 
-// showing calls wait, which must have a deadline, and keeps advancing progress until it returns. progress may be nil.
-func showing(progress backupfile.Progress, wait func()) {
+// withProgress calls wait, which must have a deadline, and keeps advancing progress until it returns. progress may be nil.
+func withProgress(progress backupfile.Progress, wait func()) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -191,11 +191,11 @@ func (b *backupRun) readPartition(ctx context.Context, op byte, partition uint32
 	if frame == nil {
 		return nil, 0, err
 	}
-	r, err := decodePartition(frame, b.local.LoadingClock())
+	delta, err := decodePartition(frame, b.local.LoadingClock())
 	if err != nil {
 		return nil, 0, fmt.Errorf("the holder's answer cannot be decoded: %w", err)
 	}
-	counts, _ = r.Lineage.CountWords(b.local.Clock())
+	counts, _ = delta.Lineage.CountWords(b.local.Clock())
 	return frame, counts, nil
 }
 

@@ -23,12 +23,12 @@ type slowNode struct {
 
 func (n slowNode) With(uint32, func(*holder.Partition)) { n.clock.Advance(time.Second) }
 
-func (slowNode) Roster() []uint32 { return nil }
+func (slowNode) MemberIDs() []uint32 { return nil }
 
 func TestSavedIsWhenTheWriteBegan(t *testing.T) {
 	clock := testclock.New()
 	local := membership.Local{Clock: clock.Nanoseconds, Wall: clock.Now, Blocks: new(blocks.Set)}
-	d := New(local, slowNode{clock: clock}, roster.NewRoll("n1"))
+	d := New(local, slowNode{clock: clock}, roster.New("n1"))
 	d.KeepChangeLog(filepath.Join(t.TempDir(), "snapshot"))
 	defer d.CloseChangeLog()
 
@@ -44,7 +44,7 @@ func TestSavedIsWhenTheWriteBegan(t *testing.T) {
 func TestClosedChangeLogStaysClosed(t *testing.T) {
 	clock := testclock.New()
 	local := membership.Local{Clock: clock.Nanoseconds, Wall: clock.Now, Blocks: new(blocks.Set)}
-	d := New(local, slowNode{clock: clock}, roster.NewRoll("n1"))
+	d := New(local, slowNode{clock: clock}, roster.New("n1"))
 	path := filepath.Join(t.TempDir(), "snapshot")
 	saveAndClose := func(note string) []byte {
 		d.KeepChangeLog(path)

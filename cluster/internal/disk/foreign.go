@@ -16,9 +16,9 @@ import (
 // removeIfEmpty handles the files of another hash key. It returns fs.ErrNotExist if they had nothing to lose, and are
 // gone. If the snapshot is not intact, it returns the reason, because damage can also change the mark. Otherwise it
 // returns mismatch.
-func (d *Disk) removeIfEmpty(path string, mark changelog.HashKeyError, mismatch error) error {
+func (d *Disk) removeIfEmpty(path string, keyDigest changelog.HashKeyError, mismatch error) error {
 	origin := d.local.Origin
-	origin.HashKey = uint64(mark)
+	origin.HashKey = uint64(keyDigest)
 	s := stored{now: d.local.LoadingClock()}
 	trailer, err := s.checkSnapshot(path, origin)
 	if err != nil {
@@ -36,12 +36,12 @@ func (d *Disk) removeIfEmpty(path string, mark changelog.HashKeyError, mismatch 
 }
 
 // isEmpty reports whether a checked snapshot and its change log are known to have no live count and no block.
-func (s *stored) isEmpty(path string, trailer []merge.Record) bool {
+func (s *stored) isEmpty(path string, trailer []merge.Delta) bool {
 	hasCounts := slices.Max(s.words) > 0
-	s.visit = func(r *merge.Record) {
+	s.visit = func(delta *merge.Delta) {
 		isLive := func(w merge.Word) bool { return !leaky.Expired(w.Word, s.now.Deciding) }
-		decidedAlone := r.Alone && r.Lineage.Words() > 0
-		hasCounts = hasCounts || decidedAlone || slices.ContainsFunc(r.Words, isLive)
+		decidedAlone := delta.Alone && delta.Lineage.Words() > 0
+		hasCounts = hasCounts || decidedAlone || slices.ContainsFunc(delta.Words, isLive)
 	}
 	for i := range trailer {
 		s.visit(&trailer[i])

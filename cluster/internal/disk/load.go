@@ -28,17 +28,17 @@ import (
 
 // stored is what a disk has besides its partitions, converted to this node's clock.
 type stored struct {
-	now    snapshot.Clock        // now is the moment of loading, to which all words are converted.
-	id     uint64                // id is the ID of the snapshot, or noSnapshot if there is none.
-	words  []int                 // words has the number of words of each partition in the snapshot.
-	visit  func(r *merge.Record) // visit is called with each record, in order.
-	gaps   int                   // gaps is the number of damaged places in the change log so far.
-	roster []uint32              // roster has the name hashes of the members at the last write. It is nil if the files have only words.
-	roll   []byte                // roll is the JSON of the last rollFrame, or nil if there was none.
-	begun  snapshot.Clock        // begun is when the snapshot began. It is zero without a snapshot.
-	saved  snapshot.Clock        // saved is when the files were last written.
-	text   string                // text is the latest text, with the blocks and the note.
-	textAt snapshot.Clock        // textAt is when text was saved. It is zero if the files have no text.
+	now        snapshot.Clock           // now is the moment of loading, to which all words are converted.
+	id         uint64                   // id is the ID of the snapshot, or noSnapshot if there is none.
+	words      []int                    // words has the number of words of each partition in the snapshot.
+	visit      func(delta *merge.Delta) // visit is called with each record, in order.
+	gaps       int                      // gaps is the number of damaged places in the change log so far.
+	memberIDs  []uint32                 // memberIDs has the members at the last write. It is nil if the files have only words.
+	rosterJSON []byte                   // rosterJSON is the JSON of the last rosterFrame, or nil if there was none.
+	begun      snapshot.Clock           // begun is when the snapshot began. It is zero without a snapshot.
+	saved      snapshot.Clock           // saved is when the files were last written.
+	text       string                   // text is the latest text, with the blocks and the note.
+	textAt     snapshot.Clock           // textAt is when text was saved. It is zero if the files have no text.
 }
 
 // Load loads a snapshot and its change log, less the time that has passed since they were saved. Call it
@@ -50,8 +50,8 @@ type stored struct {
 func (d *Disk) Load(path string) (snapshot.Info, error) {
 	info, err := d.loadFiles(path)
 	isFirstStart := errors.Is(err, fs.ErrNotExist) && !hasRunBefore(path)
-	if mark, ok := errors.AsType[changelog.HashKeyError](err); ok {
-		err = d.removeIfEmpty(path, mark, err)
+	if keyDigest, ok := errors.AsType[changelog.HashKeyError](err); ok {
+		err = d.removeIfEmpty(path, keyDigest, err)
 		isFirstStart = errors.Is(err, fs.ErrNotExist)
 	}
 	if err != nil && !isFirstStart {
@@ -91,10 +91,10 @@ func (d *Disk) loadFiles(path string) (snapshot.Info, error) {
 		return snapshot.Info{}, fmt.Errorf("cluster: %w", missing)
 	}
 	repeated := 0
-	s.visit = func(r *merge.Record) {
-		repeated += r.Lineage.Words() + len(r.Lineage.Folded.Versions) // each start adds a version, of about a word's size
-		if r.Replaces {
-			repeated += len(r.Words)
+	s.visit = func(delta *merge.Delta) {
+		repeated += delta.Lineage.Words() + len(delta.Lineage.Folded.Versions) // each start adds a version, of about a word's size
+		if delta.Replaces {
+			repeated += len(delta.Words)
 		}
 	}
 	size, err := changelog.Read(changeLogOf(path), s.id, s.addFrame)
@@ -133,12 +133,12 @@ func (d *Disk) loadFiles(path string) (snapshot.Info, error) {
 	d.note = info.Note
 	d.savedBlocks = digestOf(d.local.Blocks)
 	d.noteSaved(s.saved)
-	d.onlyWords.Store(s.roster == nil)
+	d.onlyWords.Store(s.memberIDs == nil)
 	return info, nil
 }
 
 // checkSnapshot counts the words of a snapshot, reads all else, and returns the records of its trailer.
-func (s *stored) checkSnapshot(path string, origin snapshot.Origin) (records []merge.Record, err error) {
+func (s *stored) checkSnapshot(path string, origin snapshot.Origin) (deltas []merge.Delta, err error) {
 	s.words = make([]int, ring.Partitions)
 	info, trailer, err := snapshot.LoadWithTrailer(path, origin, s.now, func(e snapshot.Entry) { s.words[e.Partition%ring.Partitions]++ })
 	if err != nil {
@@ -153,11 +153,11 @@ func (s *stored) checkSnapshot(path string, origin snapshot.Origin) (records []m
 		return nil, nil
 	}
 	s.id = binary.BigEndian.Uint64(trailer.Data)
-	s.visit = func(r *merge.Record) { records = append(records, *r) }
-	if err := s.add(recordsFrame, trailer.Saved, trailer.Data[8:]); err != nil {
+	s.visit = func(delta *merge.Delta) { deltas = append(deltas, *delta) }
+	if err := s.add(deltasFrame, trailer.Saved, trailer.Data[8:]); err != nil {
 		return nil, fmt.Errorf("%s: %w: %w", path, snapshot.ErrDamaged, err)
 	}
-	return records, nil
+	return deltas, nil
 }
 
 func (s *stored) addFrame(kind changelog.Kind, frame []byte) error {
@@ -178,23 +178,23 @@ func (s *stored) addFrame(kind changelog.Kind, frame []byte) error {
 
 // add adds a roster, and the records or the text after it.
 func (s *stored) add(kind changelog.Kind, clock snapshot.Clock, b []byte) (err error) {
-	if s.roster, b, err = merge.DecodeMembers(b); err != nil {
+	if s.memberIDs, b, err = merge.DecodeMembers(b); err != nil {
 		return err
 	}
 	s.saved = clock
 	switch kind {
 	case textFrame:
 		s.text, s.textAt = string(b), clock
-	case rollFrame:
-		s.roll = b
-	case recordsFrame:
+	case rosterFrame:
+		s.rosterJSON = b
+	case deltasFrame:
 		_, shift := s.now.Since(clock)
-		records, err := merge.DecodeRecords(b, shift)
-		if err != nil || slices.ContainsFunc(records, func(r merge.Record) bool { return r.Partition >= ring.Partitions }) {
+		deltas, err := merge.DecodeDeltas(b, shift)
+		if err != nil || slices.ContainsFunc(deltas, func(delta merge.Delta) bool { return delta.Partition >= ring.Partitions }) {
 			return merge.ErrInvalid
 		}
-		for i := range records {
-			s.visit(&records[i])
+		for i := range deltas {
+			s.visit(&deltas[i])
 		}
 	}
 	return nil
@@ -216,7 +216,7 @@ type loader struct {
 	replayed bool          // replayed is true once a record has been applied to a partition.
 }
 
-func (l *loader) loadSnapshot(path string, trailer []merge.Record) error {
+func (l *loader) loadSnapshot(path string, trailer []merge.Delta) error {
 	for partition, n := range l.stored.words {
 		l.node.With(uint32(partition), func(p *holder.Partition) { p.Table().Reserve(n, l.stored.now.Deciding) })
 	}
@@ -240,32 +240,32 @@ func (l *loader) loadChanges(path string) error {
 	at, passed := s.now.Deciding, l.passed
 	var atGap map[uint32]merge.Lineage // of the partitions that may lack records
 	gaps := 0
-	s.visit = func(r *merge.Record) {
+	s.visit = func(delta *merge.Delta) {
 		if s.gaps > gaps {
 			gaps = s.gaps
 			atGap = l.lineages(at)
 		}
-		if r.Replaces {
-			delete(atGap, r.Partition)
+		if delta.Replaces {
+			delete(atGap, delta.Partition)
 		}
-		if h, lacks := atGap[r.Partition]; lacks {
-			r.FollowGap(h, at-int64(passed))
+		if lineage, lacks := atGap[delta.Partition]; lacks {
+			delta.FollowGap(lineage, at-int64(passed))
 		}
-		l.replay(r)
+		l.replay(delta)
 	}
 	_, err := changelog.Read(changeLogOf(path), l.stored.id, s.addFrame)
 	return err
 }
 
-func (l *loader) replay(r *merge.Record) {
+func (l *loader) replay(delta *merge.Delta) {
 	l.replayed = true
-	l.node.With(r.Partition, func(p *holder.Partition) { p.Replay(r, l.stored.now.Deciding) })
+	l.node.With(delta.Partition, func(p *holder.Partition) { p.Replay(delta, l.stored.now.Deciding) })
 }
 
 // undo deletes the copy of every partition.
 func (l *loader) undo() {
 	for i := range uint32(ring.Partitions) {
-		l.replay(&merge.Record{Partition: i, Replaces: true, Revises: true})
+		l.replay(&merge.Delta{Partition: i, Replaces: true, Revises: true})
 	}
 }
 
@@ -274,15 +274,15 @@ func (l *loader) finish() (words int) {
 	s := &l.stored
 	for number := range uint32(ring.Partitions) {
 		l.node.With(number, func(p *holder.Partition) {
-			p.EndReplay(s.now.Deciding-int64(l.passed), s.roster)
+			p.EndReplay(s.now.Deciding-int64(l.passed), s.memberIDs)
 			for _, table := range p.Tables() {
 				words += table.Len()
 			}
 		})
 	}
 	if l.replayed {
-		l.node.Resume(s.roster, l.passed)
-		l.roll.Resume(s.savedRoll())
+		l.node.Resume(s.memberIDs, l.passed)
+		l.roster.Resume(s.savedRoster())
 	}
 	return words
 }
@@ -292,18 +292,18 @@ func (d *Disk) lineages(at int64) map[uint32]merge.Lineage {
 	all := make(map[uint32]merge.Lineage, ring.Partitions)
 	for i := range uint32(ring.Partitions) {
 		d.node.With(i, func(p *holder.Partition) {
-			r, _ := p.Whole(at)
-			all[i] = r.Lineage
+			delta, _ := p.Whole(at)
+			all[i] = delta.Lineage
 		})
 	}
 	return all
 }
 
-// savedRoll returns the roll of a disk. A snapshot without its change log has only the roster, as does a change log
-// without a rollFrame.
-func (s *stored) savedRoll() (saved roster.Saved) {
-	if json.Unmarshal(s.roll, &saved) != nil {
-		return roster.Saved{Unnamed: s.roster}
+// savedRoster returns the roll of a disk. A snapshot without its change log has only the roster, as does a change log
+// without a rosterFrame.
+func (s *stored) savedRoster() (saved roster.Saved) {
+	if json.Unmarshal(s.rosterJSON, &saved) != nil {
+		return roster.Saved{Unnamed: s.memberIDs}
 	}
 	return saved
 }

@@ -21,7 +21,7 @@ import (
 type idleNode []*holder.Partition
 
 func (n idleNode) With(partition uint32, f func(*holder.Partition)) { f(n[partition]) }
-func (idleNode) Roster() []uint32                                   { return nil }
+func (idleNode) MemberIDs() []uint32                                { return nil }
 func (idleNode) Resume([]uint32, time.Duration)                     {}
 func (idleNode) Requests() int64                                    { return 0 }
 func (idleNode) SinceCleared() time.Duration                        { return time.Hour }
@@ -33,7 +33,7 @@ func newIdleDisk(clock *testclock.Clock) (*Disk, idleNode) {
 		n = append(n, holder.New(i, peers, clock.Nanoseconds, room))
 	}
 	local := membership.Local{Clock: clock.Nanoseconds, Wall: clock.Now, Blocks: new(blocks.Set)}
-	return New(local, n, roster.NewRoll("n1")), n
+	return New(local, n, roster.New("n1")), n
 }
 
 // Files have words in the order of a table, which would pile up in a growing one, see [shard.Table.Reserve].
@@ -46,7 +46,7 @@ func TestTablesDoNotGrowWhileTheyLoad(t *testing.T) {
 		}
 		return words
 	}
-	replaying := func(r merge.Record) func() int {
+	replaying := func(r merge.Delta) func() int {
 		return func() int {
 			_, n := newIdleDisk(clock)
 			n[7].Replay(&r, at)
@@ -58,7 +58,7 @@ func TestTablesDoNotGrowWhileTheyLoad(t *testing.T) {
 		"a snapshot": func(n int) func() int {
 			path := filepath.Join(t.TempDir(), "snapshot")
 			d, saved := newIdleDisk(clock)
-			saved[7].Replay(&merge.Record{Words: words(n)}, at)
+			saved[7].Replay(&merge.Delta{Words: words(n)}, at)
 			if _, err := d.Save(path, ""); err != nil {
 				t.Fatal(err)
 			}
@@ -69,10 +69,10 @@ func TestTablesDoNotGrowWhileTheyLoad(t *testing.T) {
 			}
 		},
 		"a whole partition in the change log": func(n int) func() int {
-			return replaying(merge.Record{Replaces: true, Words: words(n)})
+			return replaying(merge.Delta{Replaces: true, Words: words(n)})
 		},
 		"decisions that were made alone": func(n int) func() int {
-			return replaying(merge.Record{Alone: true, Lineage: merge.Lineage{Parts: []merge.Part{{Words: words(n)}}}})
+			return replaying(merge.Delta{Alone: true, Lineage: merge.Lineage{Parts: []merge.Part{{Words: words(n)}}}})
 		},
 	} {
 		allocations := func(n int) float64 {

@@ -36,16 +36,16 @@ func (d *Disk) save(path, note string, finishing func()) (int, error) {
 
 func (d *Disk) writeSnapshot(path, note string, finishing func()) (int, error) {
 	clock, run := d.local.SavingClock(), d.beginSnapshot(path, note)
-	var records trailerRecords
+	var deltas trailerDeltas
 	trailer := func(yield func([]byte) bool) {
 		finishing()
 		d.completeChangeLog(run)
-		more := yield(merge.AppendMembers(binary.BigEndian.AppendUint64(nil, run.id), d.node.Roster()))
-		for _, encoded := range records.encoded {
+		more := yield(merge.AppendMembers(binary.BigEndian.AppendUint64(nil, run.id), d.node.MemberIDs()))
+		for _, encoded := range deltas.encoded {
 			more = more && yield(encoded)
 		}
 	}
-	n, err := snapshot.Save(path, d.local.Origin, clock, d.local.Text(note, clock), d.entries(clock.Deciding, &records), trailer)
+	n, err := snapshot.Save(path, d.local.Origin, clock, d.local.Text(note, clock), d.entries(clock.Deciding, &deltas), trailer)
 	if err == nil {
 		d.noteSaved(clock)
 		err = d.endSnapshot(run)
@@ -53,27 +53,27 @@ func (d *Disk) writeSnapshot(path, note string, finishing func()) (int, error) {
 	if err != nil {
 		return 0, fmt.Errorf("cluster: %w", err)
 	}
-	return n + records.aloneWords, nil
+	return n + deltas.aloneWords, nil
 }
 
-// trailerRecords has the records of a trailer until the words are written. It keeps them encoded: while a node is missing,
+// trailerDeltas has the records of a trailer until the words are written. It keeps them encoded: while a node is missing,
 // the copies of all journals would take over 50 MB.
-type trailerRecords struct {
+type trailerDeltas struct {
 	encoded    [][]byte
 	aloneWords int // aloneWords is the number of words in the records of local decisions.
 }
 
-func (a *trailerRecords) add(r merge.Record) {
-	a.encoded = append(a.encoded, bytes.Clone(r.Append(nil))) // without spare capacity
-	if r.Alone {
-		a.aloneWords += r.Lineage.Words()
+func (t *trailerDeltas) add(delta merge.Delta) {
+	t.encoded = append(t.encoded, bytes.Clone(delta.Append(nil))) // without spare capacity
+	if delta.Alone {
+		t.aloneWords += delta.Lineage.Words()
 	}
 }
 
 // entries returns the words of all partitions, and collects the records that go with them.
-func (d *Disk) entries(at int64, records *trailerRecords) iter.Seq[snapshot.Entry] {
+func (d *Disk) entries(at int64, deltas *trailerDeltas) iter.Seq[snapshot.Entry] {
 	return func(yield func(snapshot.Entry) bool) {
-		*records = trailerRecords{}
+		*deltas = trailerDeltas{}
 		var pacer fair.Pacer
 		asked := d.node.Requests()
 		for i := range uint32(ring.Partitions) {
@@ -81,20 +81,20 @@ func (d *Disk) entries(at int64, records *trailerRecords) iter.Seq[snapshot.Entr
 				asked = now
 				pacer.Rest()
 			}
-			var r, alone merge.Record
+			var delta, alone merge.Delta
 			var ok, decidedAlone bool
 			d.node.With(i, func(p *holder.Partition) {
-				r, ok = p.Whole(at) // a copy, so that no decision waits for the disk
-				alone, decidedAlone = p.Alone()
+				delta, ok = p.Whole(at) // a copy, so that no decision waits for the disk
+				alone, decidedAlone = p.LocalDelta()
 			})
-			if ok && r.Lineage.Known() {
-				records.add(merge.Record{Partition: r.Partition, Revises: true, Lineage: r.Lineage})
+			if ok && delta.Lineage.Known() {
+				deltas.add(merge.Delta{Partition: delta.Partition, Revises: true, Lineage: delta.Lineage})
 			}
 			if decidedAlone {
-				records.add(alone)
+				deltas.add(alone)
 			}
-			for _, w := range r.Words {
-				if !yield(snapshot.Entry{Partition: r.Partition, Fingerprint: w.Fingerprint, Word: w.Word}) {
+			for _, w := range delta.Words {
+				if !yield(snapshot.Entry{Partition: delta.Partition, Fingerprint: w.Fingerprint, Word: w.Word}) {
 					return
 				}
 			}

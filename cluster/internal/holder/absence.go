@@ -22,8 +22,8 @@ type absence struct {
 	awaited []uint32
 	// awaitUntil is when this node stops waiting for the awaited members.
 	awaitUntil int64
-	// doubtUntil is the time until which the copies of a recently missing member may still arrive. Until then missesMembers is true.
-	doubtUntil int64
+	// copiesDueUntil is the time until which the copies of a recently missing member may still arrive. Until then missesMembers is true.
+	copiesDueUntil int64
 	// returnedAt is when an awaited or inactive member last became active, or 0 if none has.
 	returnedAt int64
 
@@ -51,13 +51,13 @@ func (d *Detector) countsLast(now int64) time.Duration {
 }
 
 // Resume tells the detector that this node has run before, and last wrote its disk some time ago. roster is the
-// [Detector.Roster] on that disk, or nil if the disk could not be loaded. The detector then awaits the roster's other members.
-func (d *Detector) Resume(now int64, roster []uint32, ago time.Duration) {
+// [Detector.MemberIDs] on that disk, or nil if the disk could not be loaded. The detector then awaits the roster's other members.
+func (d *Detector) Resume(now int64, memberIDs []uint32, ago time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.absence.noteBreak(now - int64(ago))
 	d.absence.ended = true
-	d.absence.awaited = slices.DeleteFunc(slices.Clone(roster), func(m uint32) bool { return m == nameHash(d.self) })
+	d.absence.awaited = slices.DeleteFunc(slices.Clone(memberIDs), func(m uint32) bool { return m == memberID(d.self) })
 	d.absence.awaitUntil = now + int64(forgetAfter)
 	d.setMissing(now, d.absence.awaitedAt(now))
 }
@@ -104,20 +104,20 @@ func (d *Detector) missesMembers() bool { return d.missing.Load() != nil }
 // setMissing publishes the missing members. missesMembers stays true for mergeTime after the last one is back. The caller must hold mu.
 func (d *Detector) setMissing(now int64, members []uint32) {
 	if len(members) > 0 {
-		d.absence.doubtUntil = now + int64(mergeTime)
+		d.absence.copiesDueUntil = now + int64(mergeTime)
 	}
-	if now >= d.absence.doubtUntil {
+	if now >= d.absence.copiesDueUntil {
 		d.missing.Store(nil)
 		return
 	}
 	d.missing.Store(new(members))
 }
 
-// doubtMembers makes missesMembers true for mergeTime, because other members may have counted without this node during its
+// expectCopies makes missesMembers true for mergeTime, because other members may have counted without this node during its
 // pause. The caller must hold mu.
-func (d *Detector) doubtMembers(now int64) {
+func (d *Detector) expectCopies(now int64) {
 	if len(d.members) > 0 {
-		d.absence.doubtUntil = now + int64(mergeTime)
+		d.absence.copiesDueUntil = now + int64(mergeTime)
 		d.setMissing(now, d.missingMembers())
 	}
 }
@@ -155,9 +155,9 @@ func (a *absence) compare(now int64, before, after []Member) {
 			a.deserted = false
 		}
 		inactive := func(old Member) bool { return old.Name == m.Name && old.State != Active }
-		if m.State == Active && (slices.ContainsFunc(before, inactive) || slices.Contains(a.awaited, nameHash(m.Node))) {
+		if m.State == Active && (slices.ContainsFunc(before, inactive) || slices.Contains(a.awaited, memberID(m.Node))) {
 			a.returnedAt = now
-			a.awaited = slices.DeleteFunc(a.awaited, func(hash uint32) bool { return hash == nameHash(m.Node) })
+			a.awaited = slices.DeleteFunc(a.awaited, func(hash uint32) bool { return hash == memberID(m.Node) })
 		}
 	}
 }
@@ -213,36 +213,36 @@ func (d *Detector) AwaitsMembers(now int64) bool {
 	return len(d.absence.awaited) > 0 && now < d.absence.awaitUntil
 }
 
-// Roster returns the roster, which is the sorted hashes of the names of all members, including failed and awaited ones.
-func (d *Detector) Roster(now int64) []uint32 {
+// MemberIDs returns the roster, which is the sorted hashes of the names of all members, including failed and awaited ones.
+func (d *Detector) MemberIDs(now int64) []uint32 {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	roster := []uint32{nameHash(d.self)}
+	memberIDs := []uint32{memberID(d.self)}
 	if now < d.absence.awaitUntil {
-		roster = append(roster, d.absence.awaited...)
+		memberIDs = append(memberIDs, d.absence.awaited...)
 	}
 	for _, m := range d.members {
-		roster = append(roster, nameHash(m.Node))
+		memberIDs = append(memberIDs, memberID(m.Node))
 	}
-	slices.Sort(roster)
-	return slices.Compact(roster)
+	slices.Sort(memberIDs)
+	return slices.Compact(memberIDs)
 }
 
 // reachesAll reports whether all members of a roster are active and answer.
-func (d *Detector) reachesAll(roster []uint32) bool {
-	reached := []uint32{nameHash(d.self)}
+func (d *Detector) reachesAll(memberIDs []uint32) bool {
+	reached := []uint32{memberID(d.self)}
 	for _, n := range d.reach.Load().with {
-		reached = append(reached, nameHash(n))
+		reached = append(reached, memberID(n))
 	}
-	return !slices.ContainsFunc(roster, func(m uint32) bool { return !slices.Contains(reached, m) })
+	return !slices.ContainsFunc(memberIDs, func(m uint32) bool { return !slices.Contains(reached, m) })
 }
 
 // isOnlySelf reports whether a roster has this node and no other.
-func (d *Detector) isOnlySelf(roster []uint32) bool {
-	return len(roster) == 1 && roster[0] == nameHash(d.self)
+func (d *Detector) isOnlySelf(memberIDs []uint32) bool {
+	return len(memberIDs) == 1 && memberIDs[0] == memberID(d.self)
 }
 
-func nameHash(n rpc.Node) uint32 { return roster.ID(n.Name) }
+func memberID(n rpc.Node) uint32 { return roster.ID(n.Name) }
 
 // hash stands in for a random number, so that simulations can be repeated.
 func hash(values ...any) uint32 {

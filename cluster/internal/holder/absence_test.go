@@ -43,7 +43,7 @@ func TestTimeBeforeTheStartDoesNotCount(t *testing.T) {
 	}{
 		{"a new node", nil, start + 10*ms, false},
 		{"a pause before the first tick", nil, start + 250*ms, true},
-		{"a node with a disk still awaits copies", []uint32{nameHash(id("B"))}, start + 10*ms, true},
+		{"a node with a disk still awaits copies", []uint32{memberID(id("B"))}, start + 10*ms, true},
 	} {
 		peers := NewPeers(id("A"), 1, SilenceLimit, firstTime)
 		if c.roster != nil {

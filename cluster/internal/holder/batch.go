@@ -69,5 +69,5 @@ func (d *Detector) lateAfter(n rpc.Node) time.Duration {
 	if c := d.contacts[n]; c != nil {
 		return d.limits(c).Late
 	}
-	return d.calm.Late
+	return d.normalLimits.Late
 }

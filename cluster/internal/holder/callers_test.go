@@ -67,7 +67,7 @@ func (v *visit) goOn(r Route) {
 				v.reply(outcome{})
 				return
 			}
-			v.call.RecordFailure(r.To, sentAt)
+			v.call.NoteFailure(r.To, sentAt)
 			v.n.step(func(o *Out) {
 				again := v.p.Route(w.now, &v.call, o)
 				if again.Action == Forward && again.To == r.To && (w.now-sentAt < int64(v.n.peers.RelayTimeout()) || !v.n.peers.SuspectsItself()) {
@@ -107,7 +107,7 @@ func (w *world) ask(from *node, id rpc.Node, k key, hop uint8, failed rpc.Node, 
 	if !to.up { // connection refused
 		w.after(w.delay(from, to), func() {
 			from.deliver(func() {
-				from.peers.MarkDisconnected(w.now, id)
+				from.peers.NoteDisconnected(w.now, id)
 				finish(outcome{}, false)
 			})
 		})
@@ -124,7 +124,7 @@ func (w *world) ask(from *node, id rpc.Node, k key, hop uint8, failed rpc.Node, 
 			return
 		}
 		to.deliver(func() {
-			to.peers.MarkAlive(w.now, from.id)
+			to.peers.NoteAlive(w.now, from.id)
 			to.handle(k, hop, failed, func(out outcome) {
 				if !w.reach(to, from) {
 					return
@@ -132,7 +132,7 @@ func (w *world) ask(from *node, id rpc.Node, k key, hop uint8, failed rpc.Node, 
 				w.after(w.delay(to, from), func() {
 					if w.reach(to, from) {
 						from.deliver(func() {
-							from.peers.MarkAlive(w.now, to.id)
+							from.peers.NoteAlive(w.now, to.id)
 							finish(out, true)
 						})
 					}

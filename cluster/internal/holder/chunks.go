@@ -15,16 +15,16 @@ type lineageChunks struct {
 	split  bool   // split is true if the lineage and the words that go with it take several batches.
 }
 
-func newLineageChunks(h *merge.Lineage, at int64) lineageChunks {
-	return lineageChunks{data: h.Append(nil, at), at: at}
+func newLineageChunks(lineage *merge.Lineage, at int64) lineageChunks {
+	return lineageChunks{data: lineage.Append(nil, at), at: at}
 }
 
 // attach puts the next chunk of at most so many bytes into the stamp, and reports whether no other follows. The chunk is
 // empty once the receiver has all.
-func (a *lineageChunks) attach(s *rpc.Stamp, most int) (last bool) {
-	a.end = min(a.offset+min(most, rpc.MaxChunk), len(a.data))
-	s.Clock, s.Size, s.Offset, s.Chunk = leaky.Word(a.at), uint32(len(a.data)), uint32(a.offset), a.data[a.offset:a.end]
-	return a.end == len(a.data)
+func (c *lineageChunks) attach(s *rpc.Stamp, most int) (last bool) {
+	c.end = min(c.offset+min(most, rpc.MaxChunk), len(c.data))
+	s.Clock, s.Size, s.Offset, s.Chunk = leaky.Word(c.at), uint32(len(c.data)), uint32(c.offset), c.data[c.offset:c.end]
+	return c.end == len(c.data)
 }
 
 // assembly is the chunks of a lineage that have arrived.
@@ -42,7 +42,7 @@ func (a *assembly) add(s *rpc.Stamp) bool {
 // decode returns the lineage, given the stamp of the last chunk. A late frame makes counts last longer, which is safe. But
 // its takes and corrections happened when they did, and a merge orders them by those times.
 func (a assembly) decode(s *rpc.Stamp) (merge.Lineage, error) {
-	h, err := merge.Decode(a, int64(s.Clock))
-	h.Journal.Backdate(s.Late)
-	return h, err
+	lineage, err := merge.Decode(a, int64(s.Clock))
+	lineage.Journal.Backdate(s.Late)
+	return lineage, err
 }

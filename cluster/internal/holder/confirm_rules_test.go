@@ -14,7 +14,7 @@ func surveyingB(t *testing.T) *probe {
 	return replicaB(t).pauses().misses("A").hears("C", suggestTakeover, 1, "A")
 }
 
-func TestNewBackupDistrustsAMessageThatMayBeOld(t *testing.T) {
+func TestNewReplicaDistrustsAMessageThatMayBeOld(t *testing.T) {
 	a := grantingA(t).gets("B", grantAccepted, 2, 0)
 	a.misses("B").hears("C", suggestTakeover, 2, "B").is(roleReplica, 2, "B").sends("askStatus to C, askStatus to D")
 
@@ -38,17 +38,17 @@ func TestOnlyACopyThatFollowsTheHolderConfirmsIt(t *testing.T) {
 	replicaB(t).hears("C", currentHolder, 3, "C").gets("C", askStillHolder, 3, 1).sends("copyMissing to C")
 }
 
-func TestBackupConfirmsItsHolderUnlessItWasPausedItself(t *testing.T) {
+func TestReplicaConfirmsItsHolderUnlessItWasPausedItself(t *testing.T) {
 	replicaB(t).gets("A", askStillHolder, 1, 1).sends("stillHolder to A").pauses().gets("A", askStillHolder, 1, 2).sends("")
 }
 
-func TestPausedHolderAsksAllIfItsBackupHasNoCopy(t *testing.T) {
+func TestPausedHolderAsksAllIfItsReplicaHasNoCopy(t *testing.T) {
 	a := holderA(t).pauses().isCalled().ticks().sends("")
 	a.gets("B", copyMissing, 1, a.p.inquiry.number).sends("askStatus to B, askStatus to C, askStatus to D")
 	a.gets("B", stillHolder, 1, 0).decides(false).isCalled().sends("")
 }
 
-func TestPausedHolderYieldsToANewerBackup(t *testing.T) {
+func TestPausedHolderYieldsToANewerReplica(t *testing.T) {
 	a := surveyingA(t).findsNothingAt("B", "D").finds("C", roleReplica, 3, "B")
 	a.is(roleCopy, 3, "C").sends("suggestTakeover to C, currentHolder to B, mergeBuckets to C")
 }
@@ -66,28 +66,28 @@ func TestPausedHolderWaitsForEveryNodeThatIsNotSilent(t *testing.T) {
 	surveyingA(t).findsNothingAt("C", "D").waits(Beat).decides(false).misses("B").waits(Beat).decides(true)
 }
 
-func TestPausedBackupYieldsToAnotherHolderOrBackup(t *testing.T) {
+func TestPausedReplicaYieldsToAnotherHolderOrReplica(t *testing.T) {
 	surveyingB(t).finds("C", roleHolder, 3, "C").is(roleCopy, 3, "C")
 	surveyingB(t).findsNothingAt("D").finds("C", roleReplica, 1, "A").waits(Beat).is(roleCopy, 1, "A").sends("suggestTakeover to C")
 }
 
-func TestPausedBackupTakesOverWhenAllOthersHaveAnswered(t *testing.T) {
+func TestPausedReplicaTakesOverWhenAllOthersHaveAnswered(t *testing.T) {
 	b := replicaB(t).pauses().misses("A").waits(unreachableAfter).hears("C", suggestTakeover, 1, "A")
 	b.finds("C", roleReplica, 0, "A").waits(Beat).is(roleReplica, 1, "A")
 	b.findsNothingAt("D").waits(Beat).is(roleHolder, 3, "B")
 }
 
-func TestPausedBackupThatIsCutOffDoesNotTakeOver(t *testing.T) {
+func TestPausedReplicaThatIsCutOffDoesNotTakeOver(t *testing.T) {
 	b := replicaB(t).pauses().misses("A").misses("C").misses("D").waits(unreachableAfter)
 	b.hears("C", suggestTakeover, 1, "A").waits(Beat).is(roleReplica, 1, "A")
 }
 
-func TestBackupThatItsHolderDisownsIsAMereCopy(t *testing.T) {
+func TestReplicaThatItsHolderDisownsIsAMereCopy(t *testing.T) {
 	b := replicaB(t).pauses().ticks().hears("A", currentHolder, 1, "A").is(roleReplica, 1, "A")
 	b.receives("A", rpc.Message{Kind: currentHolder, Epoch: 1, Node: id("A"), Number: b.p.inquiry.number}).is(roleCopy, 1, "A")
 }
 
-func TestPausedBackupStopsAskingWhenItsHolderAnswers(t *testing.T) {
+func TestPausedReplicaStopsAskingWhenItsHolderAnswers(t *testing.T) {
 	b := surveyingB(t).finds("A", roleHolder, 1, "A").is(roleReplica, 1, "A")
 	expect(t, "survey", b.p.survey.number, 0)
 }
@@ -96,7 +96,7 @@ func TestPausedHolderGoesOnAskingAfterAWorseClaim(t *testing.T) {
 	surveyingA(t).finds("C", roleHolder, 0, "C").decides(false).findsNothingAt("D").finds("B", roleHolder, 3, "B").is(roleCopy, 3, "B")
 }
 
-func TestCallThatWaitedForAPausedBackupIsDegraded(t *testing.T) {
+func TestCallThatWaitedForAPausedReplicaIsDegraded(t *testing.T) {
 	b := replicaB(t).pauses().misses("A").misses("D").waits(unreachableAfter)
 	call := &Call{Hop: 1, Failed: id("A")}
 	b.h.route("B", call)
@@ -104,7 +104,7 @@ func TestCallThatWaitedForAPausedBackupIsDegraded(t *testing.T) {
 	expect(t, "call", b.h.ready[call], Route{Action: Decide, Degraded: true})
 }
 
-func TestEarlierSurveyDoesNotConfirmANewBackup(t *testing.T) {
+func TestEarlierSurveyDoesNotConfirmANewReplica(t *testing.T) {
 	b := revokedB(t).waits(newsLifetime).misses("A").sees("B", "A").ticks().waits(surveyPause)
 	b.h.nodes["A"].down = false
 	b.receives("A", rpc.Message{Kind: update, Flags: flagReplica, Epoch: 1, Number: fresh + 1, Stamp: b.p.stamp()})

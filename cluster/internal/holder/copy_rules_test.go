@@ -6,7 +6,7 @@ import (
 	"weir/rpc"
 )
 
-func TestBackupOfANewHolderCorrectsTheOldOneAndStoresNothing(t *testing.T) {
+func TestReplicaOfANewHolderCorrectsTheOldOneAndStoresNothing(t *testing.T) {
 	replicaB(t).gets("C", update, 3, fresh).is(roleCopy, 3, "C").sends("notHolder to A, copyMissing to C")
 }
 
@@ -36,7 +36,7 @@ func TestDroppedCopyNeitherConfirmsItsHolderNorReturnsByARevocation(t *testing.T
 	b.gets("A", revokeReplica, 1, fresh+1).is(roleNone, 1, "A")
 }
 
-func TestFormerHolderCannotRevokeOrDropABackup(t *testing.T) {
+func TestFormerHolderCannotRevokeOrDropAReplica(t *testing.T) {
 	replicaB(t).gets("C", revokeReplica, 1, fresh).gets("C", dropCopy, 0, fresh).is(roleReplica, 1, "A")
 }
 

@@ -13,7 +13,7 @@ import (
 func TestUnseenNodeIsNotGone(t *testing.T) {
 	h := newCluster(t, "B", "C")
 	n := h.nodes["A"]
-	n.peers.MarkAlive(h.now, id("J"))
+	n.peers.NoteAlive(h.now, id("J"))
 	expect(t, "J is gone, after a frame", n.peers.gone(h.now, id("J")), false)
 	h.run(2900 * time.Millisecond)
 	expect(t, "J is gone, after 2.9 s", n.peers.gone(h.now, id("J")), false)
@@ -226,25 +226,25 @@ func TestDetectorKnowsWhichRunsAreGone(t *testing.T) {
 		{"an earlier run of this node", func(*Peers) {}, rpc.Node{Name: "self", Boot: 9}, first, true},
 		{"no node", func(*Peers) {}, rpc.Node{}, later, false},
 		{"an unknown node", func(*Peers) {}, b, later, false},
-		{"never in the view, silent for 3 s", func(p *Peers) { p.MarkAlive(first, b) }, b, first + 3000*ms, false},
-		{"never in the view, silent for more than 3 s", func(p *Peers) { p.MarkAlive(first, b) }, b, first + 3001*ms, true},
+		{"never in the view, silent for 3 s", func(p *Peers) { p.NoteAlive(first, b) }, b, first + 3000*ms, false},
+		{"never in the view, silent for more than 3 s", func(p *Peers) { p.NoteAlive(first, b) }, b, first + 3001*ms, true},
 		{"in the view, silent", func(p *Peers) { p.SetPlacement(first, in(b)) }, b, later, false},
 		{"removed from the view, silent for 99 ms", func(p *Peers) { p.SetPlacement(first, in(b)); p.SetPlacement(first, in()) }, b, first + 99*ms, false},
 		{"removed from the view, silent for 100 ms", func(p *Peers) { p.SetPlacement(first, in(b)); p.SetPlacement(first, in()) }, b, first + 100*ms, true},
 		{"removed from the view, disconnected", func(p *Peers) {
 			p.SetPlacement(first, in(b))
 			p.SetPlacement(first, in())
-			p.MarkDisconnected(first, b)
+			p.NoteDisconnected(first, b)
 		}, b, first, true},
-		{"removed from the view, not silent", func(p *Peers) { p.SetPlacement(first, in(b)); p.SetPlacement(first, in()); p.MarkAlive(later, b) }, b, later, false},
-		{"never in the view, not silent", func(p *Peers) { p.SetPlacement(first, in()); p.MarkAlive(later, b) }, b, later, false},
+		{"removed from the view, not silent", func(p *Peers) { p.SetPlacement(first, in(b)); p.SetPlacement(first, in()); p.NoteAlive(later, b) }, b, later, false},
+		{"never in the view, not silent", func(p *Peers) { p.SetPlacement(first, in()); p.NoteAlive(later, b) }, b, later, false},
 		{"removed from the view and back", func(p *Peers) {
 			p.SetPlacement(first, in(b))
 			p.SetPlacement(first, in())
 			p.SetPlacement(first, in(b))
 		}, b, first, false},
 		{"replaced by a later run", func(p *Peers) { p.SetPlacement(first, in(b)); p.SetPlacement(first, in(second)) }, b, first, true},
-		{"a later run than the view shows", func(p *Peers) { p.SetPlacement(first, in(b)); p.MarkAlive(first, second); p.SetPlacement(first, in(b)) }, second, first, false},
+		{"a later run than the view shows", func(p *Peers) { p.SetPlacement(first, in(b)); p.NoteAlive(first, second); p.SetPlacement(first, in(b)) }, second, first, false},
 		{"the later run", func(p *Peers) { p.SetPlacement(first, in(b)); p.SetPlacement(first, in(second)) }, second, first, false},
 	} {
 		p := NewPeers(id("self"), 1, SilenceLimit, first)
@@ -278,11 +278,11 @@ func TestDetectorMarksDisconnectedPeerSilent(t *testing.T) {
 	b := newHeartbeats("B", "C", "D")
 	b.trip = map[string]int64{"B": 10, "C": 10, "D": 10}
 	b.until(510)
-	b.p.MarkDisconnected(b.at(), id("B"))
+	b.p.NoteDisconnected(b.at(), id("B"))
 	expect(t, "unresponsive", b.unresponsive("B", "C", "D"), "b")
 	expect(t, "circuit to B open", b.p.CircuitOpen(id("B")), true)
 	expect(t, "circuit to C open", b.p.CircuitOpen(id("C")), false)
-	b.p.MarkAlive(b.at(), id("B"))
+	b.p.NoteAlive(b.at(), id("B"))
 	expect(t, "unresponsive after a frame", b.unresponsive("B", "C", "D"), "")
 	expect(t, "circuit to B open before the next beat", b.p.CircuitOpen(id("B")), true)
 	b.until(550)
@@ -291,7 +291,7 @@ func TestDetectorMarksDisconnectedPeerSilent(t *testing.T) {
 	b.trip = map[string]int64{}
 	b.until(650)
 	expect(t, "all are silent", b.unresponsive("B", "C", "D"), "?")
-	b.p.MarkDisconnected(b.at(), id("B"))
+	b.p.NoteDisconnected(b.at(), id("B"))
 	expect(t, "all are silent, and B is disconnected", b.unresponsive("B", "C", "D"), "?b")
 }
 
@@ -303,7 +303,7 @@ func TestTimeoutsFollowTheForwardTimeout(t *testing.T) {
 	} {
 		p := NewPeers(id("self"), 1, c.forward*time.Millisecond, firstTime)
 		what := (c.forward * time.Millisecond).String()
-		expect(t, what+": silence limit", p.calm.Silence, c.silence*time.Millisecond)
+		expect(t, what+": silence limit", p.normalLimits.Silence, c.silence*time.Millisecond)
 		expect(t, what+": relay timeout", p.RelayTimeout(), c.relay*time.Millisecond)
 		expect(t, what+": longest timeout", p.MaxTimeout(), c.longest*time.Millisecond)
 		expect(t, what+": usual timeout", p.Timeout(70*time.Millisecond), 70*time.Millisecond)
@@ -318,6 +318,6 @@ func TestOldReadingOfTheClockMakesNoPeerSilent(t *testing.T) {
 	b := newHeartbeats("a", "b")
 	b.trip["a"], b.trip["b"] = 10, 10
 	b.until(1010)
-	b.p.MarkAlive(b.at()-200*ms, id("a"))
+	b.p.NoteAlive(b.at()-200*ms, id("a"))
 	expect(t, "silent", b.p.Silent(b.at(), id("a")), false)
 }

@@ -92,7 +92,7 @@
 //
 //  1. The epoch that a running node knows never falls (TestRefusalNeitherLowersAnEpochNorChangesALease).
 //  2. While no node or link fails, there is at most one holder (TestRefusedGrantIsNeverAcceptedLater) and at most
-//     one replica (TestOldBackupIsRevokedBeforeTheGrant), however nodes join, leave and restart.
+//     one replica (TestOldReplicaIsRevokedBeforeTheGrant), however nodes join, leave and restart.
 //  3. A crash never makes two nodes decide at the same time (TestNoCallFailsIfOneNodeFails). A split or a
 //     slow node can.
 //  4. A holder that was replaced during its pause decides nothing more, unless it is also cut off

@@ -8,7 +8,7 @@ import (
 )
 
 // A caller could not reach the holder, but the replica can.
-func TestBackupTakesOverFromASilentHolderOnly(t *testing.T) {
+func TestReplicaTakesOverFromASilentHolderOnly(t *testing.T) {
 	h := newCluster(t, "B", "C")
 	expect(t, "call at B", h.call("B", Call{Hop: 1, Failed: id("A")}), Route{Action: Forward, To: id("A")})
 	h.expectRoles("unchanged", "A", 1, "B")
@@ -61,7 +61,7 @@ func TestTwoHoldersMergeAfterASplit(t *testing.T) {
 }
 
 // C is the new replica, but its answer is lost, and the holder fails.
-func TestOnlyTheNewBackupTakesOver(t *testing.T) {
+func TestOnlyTheNewReplicaTakesOver(t *testing.T) {
 	h := newCluster(t, "B", "C")
 	h.take("A", 1, 5)
 	h.run(100 * time.Millisecond)
@@ -111,7 +111,7 @@ func TestReplacedHolderSendsWhatTheNewOneLacks(t *testing.T) {
 }
 
 // It has the only copy, so it takes over and hands the partition on.
-func TestLeavingBackupTakesOver(t *testing.T) {
+func TestLeavingReplicaTakesOver(t *testing.T) {
 	h := newCluster(t, "B", "C")
 	h.take("A", 1, 5)
 	h.run(100 * time.Millisecond)
@@ -128,12 +128,12 @@ func TestLeavingBackupTakesOver(t *testing.T) {
 }
 
 // C could not reach the holder, and becomes its replica while a call waits for a survey.
-func TestNewBackupIgnoresEarlierFailures(t *testing.T) {
+func TestNewReplicaIgnoresEarlierFailures(t *testing.T) {
 	h := newCluster(t, "B", "C")
 	h.run(200 * time.Millisecond) // all have exchanged heartbeats
 	h.lose = func(m packet) bool { return m.Kind == statusReply }
 	c := &Call{Hop: 1}
-	c.RecordFailure(id("A"), h.now)
+	c.NoteFailure(id("A"), h.now)
 	expect(t, "call at C", h.route("C", c).Action, Wait)
 	h.views("A", "C", "B")
 	h.run(100 * time.Millisecond)

@@ -25,8 +25,8 @@ const (
 	urgent                  // urgent batches never wait, because a call or a change of role waits for them.
 )
 
-// currentShare is how many bytes of current batches leave for each of bulk batches, while both wait.
-const currentShare = 3
+// currentWeight is how many bytes of current batches leave for each of bulk batches, while both wait.
+const currentWeight = 3
 
 // flows has a flow for each peer. It is safe for concurrent use.
 type flows struct {
@@ -47,7 +47,7 @@ type flow struct {
 	timeout time.Duration
 
 	lines      [urgent]line // lines has the partitions that wait for the window, by priority. Urgent batches never wait.
-	bulkCredit int          // bulkCredit balances the two lines by currentShare. Bulk batches come first while it is positive.
+	bulkCredit int          // bulkCredit balances the two lines by currentWeight. Bulk batches come first while it is positive.
 }
 
 // share is the part of its flow's window that a batch occupies.
@@ -122,7 +122,7 @@ func (fs *flows) send(now int64, to rpc.Node, bytes int, p priority) share {
 	case p == current && !f.lines[bulk].empty():
 		f.bulkCredit += bytes
 	case p == bulk && !f.lines[current].empty():
-		f.bulkCredit -= currentShare * bytes
+		f.bulkCredit -= currentWeight * bytes
 	}
 	return share{f, f.sent, int(f.sent - f.freed), f.quietSince}
 }
@@ -132,9 +132,9 @@ func (fs *flows) answer(now int64, s share, trip, late time.Duration) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
 	f := s.flow
-	shared := fs.queueBeside(f, now-int64(trip))
+	othersQueue := fs.queueBeside(f, now-int64(trip))
 	freed := int(max(s.end-f.freed, 0))
-	f.window.measure(now, sample{trip: trip, load: s.load, took: time.Duration(now - s.since), freed: freed, shared: shared}, late)
+	f.window.measure(now, sample{trip: trip, load: s.load, took: time.Duration(now - s.since), freed: freed, othersQueue: othersQueue}, late)
 	if freed > 0 { // otherwise it says nothing about the batches that are under way
 		f.freed = s.end
 		f.quietSince = now

@@ -129,8 +129,8 @@ func (n *node) updateView() {
 		pl.Owners, pl.Replicas = append(pl.Owners, owner), append(pl.Replicas, replica)
 	}
 	n.peers.SetPlacement(n.w.now, pl)
-	if n.roll != nil {
-		n.showRoll(pl.Others)
+	if n.roster != nil {
+		n.showRoster(pl.Others)
 	}
 	for _, p := range n.parts {
 		n.step(func(out *Out) { p.Tick(n.w.now, out) })

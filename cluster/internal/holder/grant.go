@@ -21,7 +21,7 @@ type grant struct {
 // back. Such a call waits for up to a forward timeout.
 func (p *Partition) grantDue(c *Call) int64 {
 	if wasPassedOn := c.Hop > 1; wasPassedOn && p.worthAsking(c, p.holder) {
-		return p.grant.madeAt + int64(p.peers.calm.Overdue)
+		return p.grant.madeAt + int64(p.peers.normalLimits.Overdue)
 	}
 	return p.grant.madeAt + int64(answerTimeout)
 }
@@ -46,9 +46,9 @@ func (p *Partition) handOver(owner rpc.Node) {
 	if !p.confirm() {
 		return
 	}
-	if p.journaling.unshared && l.journalsSent < maxJournalsSent {
+	if p.journaling.unreplicated && l.journalsSent < maxJournalsSent {
 		l.journalsSent++
-		p.shareJournal()
+		p.replicateJournal()
 	}
 	s := &l.replica
 	if s.stale || s.dirty.exceeds(rpc.MaxWords) {

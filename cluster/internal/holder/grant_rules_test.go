@@ -23,7 +23,7 @@ func TestRefusalNeitherLowersAnEpochNorChangesALease(t *testing.T) {
 	holderA(t).gets("B", grantLease, 2, fresh).is(roleHolder, 1, "A")
 }
 
-func TestOnlyTheBackupAcceptsAGrantAndOnlyFromItsHolder(t *testing.T) {
+func TestOnlyTheReplicaAcceptsAGrantAndOnlyFromItsHolder(t *testing.T) {
 	revokedB(t).sees("B", "A").gets("A", grantLease, 2, fresh+1).sends("grantRefused to A")
 	revokedB(t).sees("B", "A").gets("A", offerLease, 1, 0).sends("")
 	replicaB(t).sees("B", "A").gets("C", grantLease, 2, fresh).sends("grantRefused to C")
@@ -36,13 +36,13 @@ func TestGrantThatDoesNotFitTheCopyIsRefused(t *testing.T) {
 
 func TestAnswersAboutLostCountsStayDegradedAfterAGrant(t *testing.T) {
 	b := replicaB(t).sees("B", "A")
-	b.p.peers.Resume(b.h.now, []uint32{nameHash(id("E"))}, 0)
+	b.p.peers.Resume(b.h.now, []uint32{memberID(id("E"))}, 0)
 	b.p.lineage.Loss.At, b.p.lineage.Loss.Until = b.h.now, b.h.now+1000*ms
 	b.gets("A", grantLease, 2, fresh)
 	expect(t, "degraded", b.p.Lost(checkOf(1, 1), b.h.now), true)
 }
 
-func TestOnlyTheBackupsCurrentAnswerAcceptsAnOffer(t *testing.T) {
+func TestOnlyTheReplicasCurrentAnswerAcceptsAnOffer(t *testing.T) {
 	offeringA(t).gets("C", offerAccepted, 1, 0).gets("B", offerAccepted, 0, 0).is(roleHolder, 1, "A")
 }
 
@@ -76,11 +76,11 @@ func TestGrantWaitsUntilOneMessageCanCarryAllChanges(t *testing.T) {
 
 func TestGrantWaitsForTheJournalButNotForEver(t *testing.T) {
 	a := offeringA(t)
-	a.p.journaling.unshared = true
+	a.p.journaling.unreplicated = true
 	a.gets("B", offerAccepted, 1, 0)
 	for range maxJournalsSent {
 		a.is(roleHolder, 1, "A")
-		a.p.journaling.unshared = true
+		a.p.journaling.unreplicated = true
 		a.gets("B", updateReceived, 1, a.p.number)
 	}
 	a.is(roleGranting, 2, "B")

@@ -63,7 +63,7 @@ func TestNewHolderConfirmsAnOldGrant(t *testing.T) {
 	expect(t, "epoch", h.nodes["A"].p.epoch, 4)
 	h.queue = nil
 	h.step("B", func(n *member, out *Out) {
-		n.peers.MarkAlive(h.now, id("A"))
+		n.peers.NoteAlive(h.now, id("A"))
 		n.p.Receive(h.now, id("A"), &late.Message, out)
 	})
 	expect(t, "B is the holder", h.holds("B"), true)
@@ -111,7 +111,7 @@ func TestLeaseFollowsTheOwner(t *testing.T) {
 }
 
 // A is the replica of J, which is not in A's view yet. A's view makes A the owner.
-func TestBackupFollowsAnUnseenHolder(t *testing.T) {
+func TestReplicaFollowsAnUnseenHolder(t *testing.T) {
 	h := newHarness(t, "B")
 	h.views("B", "")
 	h.run(50 * time.Millisecond)

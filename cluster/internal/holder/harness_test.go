@@ -147,7 +147,7 @@ func (h *harness) receive(m packet) {
 			n.peers.Receive(h.now, from, &m.Message, out)
 			return
 		}
-		n.peers.MarkAlive(h.now, from)
+		n.peers.NoteAlive(h.now, from)
 		n.p.Receive(h.now, from, &m.Message, out)
 	})
 }

@@ -43,7 +43,7 @@ func (d *Detector) HearsAll(now int64) (heard, quick bool) {
 	heard, quick = true, true
 	for _, m := range d.members {
 		c := d.contact(m.Node, now)
-		heard = heard && d.silence(now, c.activeAt) < d.calm.Silence
+		heard = heard && d.silence(now, c.activeAt) < d.normalLimits.Silence
 		quick = quick && c.lateness.state(now) == peerQuick
 	}
 	return heard, quick

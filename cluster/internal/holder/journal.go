@@ -40,8 +40,8 @@ func (t *turns) take(now int64, length time.Duration) int64 {
 
 // journaling is what the holder keeps about the journal. Its times are on the steady clock.
 type journaling struct {
-	// unshared is true if the journal has entries that the replica and the disk lack.
-	unshared bool
+	// unreplicated is true if the journal has entries that the replica and the disk lack.
+	unreplicated bool
 	// dueAt is the earliest time for sharing the journal again, unless that is urgent. 0 means as soon as possible.
 	dueAt int64
 	// turnEnd is the end of the turn that the last copy of the journal took, unless that was urgent. The next copy waits for it.
@@ -93,20 +93,20 @@ func (p *Partition) applyAndNote(action leaky.Action, check *leaky.Check, at int
 	// with every login.
 	repeatable := action == leaky.Reset && before.Units() > 0 && check.Rule.Window() >= 24*time.Hour
 	if urgent := overdraws && disturbed; urgent || repeatable {
-		p.shareJournal()
+		p.replicateJournal()
 	} else {
-		p.journaling.unshared = true
+		p.journaling.unreplicated = true
 	}
 	return res
 }
 
 // noteLostReset notes a reset of a count whose units may be lost, unless its window is short.
 func (p *Partition) noteLostReset(check *leaky.Check, at int64) {
-	if b := check.Penalty; b != nil { // it may be long whatever the window is
-		ended := p.lineage.ResetLost(b.End(), false)
-		forgotten := p.lineage.ResetLost(b.Repeats(), false)
+	if penalty := check.Penalty; penalty != nil { // it may be long whatever the window is
+		ended := p.lineage.ResetLost(penalty.End(), false)
+		forgotten := p.lineage.ResetLost(penalty.Repeats(), false)
 		if ended || forgotten {
-			p.shareJournal()
+			p.replicateJournal()
 		}
 	}
 	window := check.Rule.Window()
@@ -114,16 +114,16 @@ func (p *Partition) noteLostReset(check *leaky.Check, at int64) {
 		return
 	}
 	if p.lineage.ResetLost(check.Fingerprint, check.Rule.Traits().Counts) {
-		p.shareJournal()
+		p.replicateJournal()
 	}
 }
 
-// shareJournal makes the copies and the disk get the lineage, with its journal. Unlike revised, it does not postpone the fold.
-func (p *Partition) shareJournal() {
+// replicateJournal makes the copies and the disk get the lineage, with its journal. Unlike revised, it does not postpone the fold.
+func (p *Partition) replicateJournal() {
 	j := &p.journaling
 	p.unsaved.revised = true
 	if p.sendsLongLineage() {
-		j.unshared, j.dueAt = true, 0 // if each correction began it anew, a lineage of several chunks would never arrive
+		j.unreplicated, j.dueAt = true, 0 // if each correction began it anew, a lineage of several chunks would never arrive
 		return
 	}
 	p.lineage.Revise()
@@ -131,7 +131,7 @@ func (p *Partition) shareJournal() {
 	p.lease.next.revise()
 	pause := max(time.Duration(p.lineage.Words()+p.lineage.Journal.Entries())*journalPace, minJournalPause)
 	pause = max(pause, journalTrips*max(p.lease.replica.trip, p.lease.next.trip))
-	j.unshared, j.dueAt = false, p.peers.lastTick.Load()+int64(pause)
+	j.unreplicated, j.dueAt = false, p.peers.lastTick.Load()+int64(pause)
 }
 
 func (p *Partition) sendsLongLineage() bool {
@@ -140,8 +140,8 @@ func (p *Partition) sendsLongLineage() bool {
 
 // replicaIsCrowded reports whether a lineage would have to wait for the link, and all later changes with it.
 func (p *Partition) replicaIsCrowded() bool {
-	b := &p.lease.replica
-	return b.exists() && p.peers.flows.isFull(p.now, b.to)
+	replica := &p.lease.replica
+	return replica.exists() && p.peers.flows.isFull(p.now, replica.to)
 }
 
 // maintainJournal opens the journal while members are missing, and shares it when that is due.
@@ -151,11 +151,11 @@ func (p *Partition) maintainJournal() {
 		p.openJournal()
 	}
 	switch {
-	case !j.unshared, p.sendsLongLineage():
+	case !j.unreplicated, p.sendsLongLineage():
 	case j.dueAt == 0 && p.disturbed(): // it was urgent
-		p.shareJournal()
+		p.replicateJournal()
 	case missing && p.now >= max(j.dueAt, j.turnEnd) && !p.replicaIsCrowded():
-		p.shareJournal()
+		p.replicateJournal()
 		entries, words := time.Duration(p.lineage.Journal.Entries()), time.Duration(p.lineage.Words())
 		j.turnEnd = p.peers.journals.take(p.now, shortestTurn+entries*entryTurn+words*wordTurn)
 	}
@@ -179,15 +179,15 @@ func (p *Partition) openJournal() {
 
 // tidyJournal closes the journal once no copy can turn up that it would concern. calm says that the partition's situation,
 // lineage and copies have not changed for foldAfter, and that no offered copy is arriving.
-func (p *Partition) tidyJournal(calm bool, at int64) {
+func (p *Partition) tidyJournal(stable bool, at int64) {
 	p.maintainJournal()
 	j := &p.lineage.Journal
 	switch {
-	case !calm || p.now-p.journaling.missedAt < int64(foldAfter) || p.confirmedAtPause != p.peers.CountPauses(p.now):
+	case !stable || p.now-p.journaling.missedAt < int64(foldAfter) || p.confirmedAtPause != p.peers.CountPauses(p.now):
 	case !j.IsOpen():
 		j.Forget(at - int64(foldAfter))
 	case at >= j.Until, !p.lineage.Lost() && p.peers.reachesAll(j.Members):
 		p.lineage.CloseJournal()
-		p.shareJournal()
+		p.replicateJournal()
 	}
 }

@@ -99,7 +99,7 @@ func (d *Detector) noteTrip(now int64, c *contact, trip int64) {
 	limits := d.limits(c)
 	together := now-l.last < int64(timerSlack)
 	if trip < int64(limits.Late) {
-		l.noteQuick(now, together, d.busy.Slow)
+		l.noteQuick(now, together, d.overloadLimits.Slow)
 		return
 	}
 	d.rest.active = true
@@ -195,8 +195,8 @@ func (d *Detector) assessSelf(now int64) selfState {
 	for _, c := range d.living {
 		l := &c.lateness
 		isLate := l.state(now) != peerQuick
-		wasJustLate := l.last != 0 && now-l.last < int64(d.calm.Overdue)
-		owesAnswer := c.unanswered != 0 && now-c.unanswered >= int64(d.calm.Late)
+		wasJustLate := l.last != 0 && now-l.last < int64(d.normalLimits.Overdue)
+		owesAnswer := c.unanswered != 0 && now-c.unanswered >= int64(d.normalLimits.Late)
 		if isLate {
 			late++
 		}
@@ -242,8 +242,8 @@ func (d *Detector) SetOverloaded(is bool) { d.overloaded.Store(is) }
 
 // limits returns the limits that apply to a peer now. The caller must hold mu.
 func (d *Detector) limits(c *contact) *timing.Limits {
-	if d.rest.said == overloaded || c.activity == overloaded {
-		return &d.busy
+	if d.rest.announced == overloaded || c.activity == overloaded {
+		return &d.overloadLimits
 	}
-	return &d.calm
+	return &d.normalLimits
 }

@@ -78,7 +78,7 @@ func TestPatienceEndsForAPeerThatSendsButNeverAnswers(t *testing.T) {
 	state := func(until int64) time.Duration {
 		for b.now < until {
 			b.until(b.now + 10)
-			b.p.MarkAlive(b.at(), id("B"))
+			b.p.NoteAlive(b.at(), id("B"))
 		}
 		return b.p.Patience(b.at(), id("B"), 0)
 	}

@@ -208,7 +208,7 @@ func (p *Partition) dropObsolete() {
 		switch asking := obsolete[n]; {
 		case n == p.lease.replica.to:
 			delete(obsolete, n)
-		case p.logged && p.now-p.calmSince < int64(KeepCleared): // no other disk may have it yet
+		case p.logged && p.now-p.stableSince < int64(KeepCleared): // no other disk may have it yet
 		case asking.try(p.now):
 			obsolete[n] = asking
 			p.sendMessage(n, rpc.Message{Kind: dropCopy, Epoch: p.epoch, Number: p.nextNumber(), Stamp: p.stamp()})
@@ -231,7 +231,7 @@ func (p *Partition) onUpdateReceived(from rpc.Node, m *rpc.Message) {
 				l.obsolete[l.replica.to] = backOff{}
 			}
 			p.replaceReplica(l.next)
-			l.next, p.calmSince = stream{}, p.now
+			l.next, p.stableSince = stream{}, p.now
 			l.wanted = m.Flags&flagWantsLease != 0
 		}
 	default:
@@ -264,8 +264,8 @@ func (p *Partition) onCopyMissing(from rpc.Node, m *rpc.Message) {
 }
 
 func (p *Partition) onReplicaRevoked(_ rpc.Node, m *rpc.Message) {
-	if b := &p.lease.replica; p.role == roleHolder && m.Number == b.revocation && b.revocation != 0 {
-		b.revoked = true
+	if replica := &p.lease.replica; p.role == roleHolder && m.Number == replica.revocation && replica.revocation != 0 {
+		replica.revoked = true
 		p.maintain()
 	}
 }

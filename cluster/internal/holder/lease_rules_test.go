@@ -19,13 +19,13 @@ func (n *probe) completesCopyAt(next, old string) *probe {
 	return n.isAnswered(next, updateReceived).isAnswered(old, replicaRevoked).isAnswered(next, updateReceived)
 }
 
-func TestOnlyTheAnswerToTheLatestRevocationAllowsANewBackup(t *testing.T) {
+func TestOnlyTheAnswerToTheLatestRevocationAllowsANewReplica(t *testing.T) {
 	a := copyingA(t).gets("B", replicaRevoked, 1, 0).isAnswered("C", updateReceived).sends("revokeBackup to B")
 	a.gets("B", replicaRevoked, 1, a.p.number-1).sends("")
 	a.isAnswered("B", replicaRevoked).sends("update to C")
 }
 
-func TestCopyThatMayBeTheBackupIsNotAbandoned(t *testing.T) {
+func TestCopyThatMayBeTheReplicaIsNotAbandoned(t *testing.T) {
 	a := copyingA(t).isAnswered("C", updateReceived).isAnswered("B", replicaRevoked)
 	a.sees("A", "D").ticks().sends("")
 }
@@ -35,7 +35,7 @@ func TestCopyThatTheViewNoLongerWantsIsAbandoned(t *testing.T) {
 	copyingA(t).sees("A", "B").ticks().sends("dropCopy to C")
 }
 
-func TestRevokedBackupIsBuiltAnew(t *testing.T) {
+func TestRevokedReplicaIsBuiltAnew(t *testing.T) {
 	a := copyingA(t).isAnswered("C", updateReceived)
 	a.sees("A", "B").ticks().sends("update to B").isAnswered("B", updateReceived).sends("update to B")
 }
@@ -48,7 +48,7 @@ func TestMissingCopyIsBuiltAnew(t *testing.T) {
 	expect(t, "unreplicated", a.p.Status(a.h.now).Unreplicated, true)
 }
 
-func TestUnreachableNodeDoesNotHoldUpTheNextBackup(t *testing.T) {
+func TestUnreachableNodeDoesNotHoldUpTheNextReplica(t *testing.T) {
 	a := copyingA(t).isAnswered("C", updateReceived).isAnswered("B", replicaRevoked)
 	a.misses("C").waits(unreachableAfter)
 	expect(t, "the next backup", a.p.lease.next.to, id("B"))
@@ -61,7 +61,7 @@ func TestOldCopyStaysUntilAnotherDiskMayHaveTheNewOne(t *testing.T) {
 	a.waits(Beat).sends("dropCopy to B")
 }
 
-func TestBackupInTheHoldersZoneIsReplacedWhileTheOwnerIsUnreachable(t *testing.T) {
+func TestReplicaInTheHoldersZoneIsReplacedWhileTheOwnerIsUnreachable(t *testing.T) {
 	a := holderA(t).misses("D").waits(unreachableAfter).sees("D", "B")
 	view := *a.p.peers.Placement()
 	view.SameZone = []rpc.Node{id("B")}
@@ -69,13 +69,13 @@ func TestBackupInTheHoldersZoneIsReplacedWhileTheOwnerIsUnreachable(t *testing.T
 	a.ticks().sends("update to C")
 }
 
-func TestOnlyTheAnswerToTheLastUpdateCompletesABackup(t *testing.T) {
+func TestOnlyTheAnswerToTheLastUpdateCompletesAReplica(t *testing.T) {
 	a := copyingA(t).isAnswered("C", updateReceived).isAnswered("B", replicaRevoked)
 	a.gets("C", updateReceived, 1, a.p.number-2)
 	expect(t, "unreplicated", a.p.Status(a.h.now).Unreplicated, true)
 }
 
-func TestBackupIsNotRevokedUntilTheNextHasCaughtUp(t *testing.T) {
+func TestReplicaIsNotRevokedUntilTheNextHasCaughtUp(t *testing.T) {
 	a := copyingA(t)
 	for key := range uint64(rpc.MaxWords + 1) {
 		a.h.take("A", key+1, 1)
@@ -93,7 +93,7 @@ func TestRetiredHolderSendsItsLastChangesAtOnceWhileCallsWait(t *testing.T) {
 	expect(t, "waiting calls in the end", len(a.isAnswered("B", updateReceived).p.waiting), 0)
 }
 
-func TestCallWaitsAtARetiredHolderUntilTheBackupHasTheLastBatch(t *testing.T) {
+func TestCallWaitsAtARetiredHolderUntilTheReplicaHasTheLastBatch(t *testing.T) {
 	a := holderA(t)
 	a.h.take("A", 1, 1)
 	a.ticks().h.take("A", 2, 1)
@@ -101,7 +101,7 @@ func TestCallWaitsAtARetiredHolderUntilTheBackupHasTheLastBatch(t *testing.T) {
 	expect(t, "waiting calls", len(a.isCalled().isAnswered("B", updateReceived).p.waiting), 1)
 }
 
-func TestBackupNeverNamesItsFormerHolderToItself(t *testing.T) {
+func TestReplicaNeverNamesItsFormerHolderToItself(t *testing.T) {
 	b := replicaB(t)
 	var out Out
 	b.p.Receive(b.h.now, id("A"), &rpc.Message{Kind: askCopyNeeded, Epoch: 1}, &out)

@@ -51,7 +51,7 @@ func playLedger(s schedule, logging bool) (w *world, exact, all int) {
 	w.run(w.now + 3000*ms) // the disks forget the copies of the first moves
 	l.fill()
 	for name, d := range l.disks {
-		l.old[name] = disk{slices.Clip(d.records), d.roster, d.roll, d.saved}
+		l.old[name] = disk{slices.Clip(d.deltas), d.memberIDs, d.roster, d.saved}
 	}
 	if s.class == "lossy" {
 		w.loss, w.hold = 0.03, 0.01

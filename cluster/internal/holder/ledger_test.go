@@ -299,7 +299,7 @@ func (l *ledger) kill(able []*node, first, count int) {
 		l.crashes = append(l.crashes, crash{n, l.w.now, count == 1 && len(able) > 1, l.leftOverCopies()})
 	}
 	for _, name := range l.gone {
-		knows := func(n *node) bool { return n.up && slices.Contains(n.roll.Attendance().Met, roster.ID(name)) }
+		knows := func(n *node) bool { return n.up && slices.Contains(n.roster.Attendance().Met, roster.ID(name)) }
 		if !slices.ContainsFunc(able, knows) {
 			l.stoppedWithoutGone = true
 		}
@@ -317,7 +317,7 @@ func (l *ledger) boot(n *node) {
 	}
 	delete(l.stale, name)
 	n.peers.SetCountsLast(func() time.Duration { return window })
-	l.startRoll(n, l.disks[name])
+	l.startRoster(n, l.disks[name])
 	l.disks[name].load(n)
 	last := l.w.current(name)
 	for i, p := range n.parts {

@@ -15,7 +15,7 @@ const foldAfter = 30 * time.Second
 func (p *Partition) fork() {
 	p.discardPartialCounts()
 	at := p.clock()
-	p.lineage.Fork(p.newLineageID(at), p.table, p.peers.Roster(p.now), at)
+	p.lineage.Fork(p.newLineageID(at), p.table, p.peers.MemberIDs(p.now), at)
 	since, broken := p.brokenSince(at)
 	if broken && !p.hasCopy() {
 		p.lineage.Loss = merge.Loss{At: at, Since: since, Until: p.countsEnd(at)}
@@ -37,7 +37,7 @@ func (p *Partition) newLineageID(at int64) uint64 {
 func (p *Partition) revised() {
 	p.lease.replica.revise()
 	p.lease.next.revise()
-	p.unsaved.revised, p.calmSince = true, p.now
+	p.unsaved.revised, p.stableSince = true, p.now
 }
 
 // brokenSince returns when the cluster last lost a member, on the deciding clock. ok is false if this node knows of no such
@@ -109,10 +109,10 @@ func (p *Partition) Tidy(now int64) bool {
 	if p.lineage.Lost() && len(p.lease.arrivals) == 0 && p.peers.intact(now) { // the partition was a new one
 		p.Dismiss(now)
 	}
-	calm := now-p.calmSince >= int64(foldAfter) && len(p.lease.arrivals) == 0 && p.situation == p.peers.situationWithoutPauses()
-	if calm && p.lineage.Fold(p.peers.reachesAll) {
+	stable := now-p.stableSince >= int64(foldAfter) && len(p.lease.arrivals) == 0 && p.situation == p.peers.situationWithoutPauses()
+	if stable && p.lineage.Fold(p.peers.reachesAll) {
 		p.revised()
 	}
-	p.tidyJournal(calm, at)
+	p.tidyJournal(stable, at)
 	return p.lease.replica.stale
 }

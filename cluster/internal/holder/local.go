@@ -59,15 +59,15 @@ func (p *Partition) ApplyAlone(action leaky.Action, check *leaky.Check, at int64
 func (p *Partition) DelayLocal(now int64) { p.localAfter = now }
 
 func (p *Partition) sealLocal() merge.Lineage {
-	return merge.Alone(&p.localLineage, p.local, p.localBase, p.peers.Roster(p.now), p.clock())
+	return merge.Alone(&p.localLineage, p.local, p.localBase, p.peers.MemberIDs(p.now), p.clock())
 }
 
-// Alone returns the local decisions that no holder has yet, and false if there are none.
-func (p *Partition) Alone() (merge.Record, bool) {
+// LocalDelta returns the local decisions that no holder has yet, and false if there are none.
+func (p *Partition) LocalDelta() (merge.Delta, bool) {
 	if p.local == nil {
-		return merge.Record{}, false
+		return merge.Delta{}, false
 	}
-	return merge.Record{Partition: p.id, Revises: true, Alone: true, Lineage: p.sealLocal()}, true
+	return merge.Delta{Partition: p.id, Revises: true, Alone: true, Lineage: p.sealLocal()}, true
 }
 
 func (p *Partition) restoreLocal(sealed *merge.Lineage, at int64) {

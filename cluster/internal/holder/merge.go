@@ -90,8 +90,8 @@ func (p *Partition) admitOffer(o *offer) (bytes int, ok bool) {
 		return 0, false
 	}
 	// The holder answers the last chunk only when its replica has the result, so a missing answer seldom means a loss.
-	isInDoubt := o.inFlight != 0 && len(o.chunks.data) > minWindow/4
-	if isNew := o.head.ID != 0 && !o.accepted; isNew || isInDoubt {
+	mayHaveArrived := o.inFlight != 0 && len(o.chunks.data) > minWindow/4
+	if isNew := o.head.ID != 0 && !o.accepted; isNew || mayHaveArrived {
 		return 0, true
 	}
 	bytes = p.admit(&o.stream, bulk, o.chunks.offset > 0)
@@ -106,7 +106,7 @@ func (p *Partition) sendMerge() {
 		return
 	}
 	at := p.clock()
-	seal := func() merge.Lineage { return p.lineage.Seal(p.table, p.peers.Roster(p.now), at) }
+	seal := func() merge.Lineage { return p.lineage.Seal(p.table, p.peers.MemberIDs(p.now), at) }
 	m := o.next(p.table, seal, p.nextNumber(), bytes, p.now, at)
 	switch m.Epoch = p.epoch; {
 	case o.head.ID != 0:
@@ -249,10 +249,10 @@ func (p *Partition) answer(a *arrival) {
 // answerMerged confirms merges once the replica has their result, because the senders may then lose their copies. If the sender
 // is the replica, it gets the confirmation at once, because it takes no updates until then.
 func (p *Partition) answerMerged() {
-	b, waiting := &p.lease.replica, p.lease.arrivals[:0]
+	replica, waiting := &p.lease.replica, p.lease.arrivals[:0]
 	for _, a := range p.lease.arrivals {
 		switch {
-		case a.merged && (!b.stale || b.revocation != 0 || b.to == a.from):
+		case a.merged && (!replica.stale || replica.revocation != 0 || replica.to == a.from):
 			p.answer(a)
 			if next := &p.lease.next; next.to == a.from && !next.begun {
 				next.inFlight = 0 // it has ignored the first batch, which the next tick repeats

@@ -184,7 +184,7 @@ func TestAcknowledgementCountsForOneUpdate(t *testing.T) {
 }
 
 // The changes do not fit into one update.
-func TestStatusCountsWhatTheBackupLacks(t *testing.T) {
+func TestStatusCountsWhatTheReplicaLacks(t *testing.T) {
 	h := newCluster(t, "B", "C")
 	for key := range uint64(3000) {
 		h.take("A", key+1, 1)
@@ -246,7 +246,7 @@ func TestMergeIsRepeatedSoonAfterAViewChange(t *testing.T) {
 	h.run(100 * time.Millisecond)
 	h.take("A", 2, 3)
 	h.lose = func(m packet) bool { return m.Kind == mergeCounts }
-	h.nodes["B"].peers.MarkDisconnected(h.now, id("A"))
+	h.nodes["B"].peers.NoteDisconnected(h.now, id("A"))
 	expect(t, "call at B", h.call("B", Call{Hop: 1, Failed: id("A")}).Action, Decide)
 	for range 300 {
 		if h.sent[mergeCounts] < 5 { // the next one would be sent 800 ms later

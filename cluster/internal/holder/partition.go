@@ -76,9 +76,9 @@ type Partition struct {
 	recovery recovery  // recovery is in use only while this node is recovering.
 	copy     copyState // copy is in use only while this node has a copy or is the replica.
 
-	// ableSince is when this node last entered a role that may take over, on the steady clock. The failure of a call that was
+	// canTakeOverSince is when this node last entered a role that may take over, on the steady clock. The failure of a call that was
 	// sent before then does not show that the holder is dead now.
-	ableSince int64
+	canTakeOverSince int64
 	// takeover is this node's last takeover of the partition, or zero.
 	takeover takeover
 	// accepted has the epoch and sender of the last grant that this node accepted, so that it recognizes a repetition.
@@ -92,11 +92,11 @@ type Partition struct {
 	suggested rpc.Node
 	// suggestedAt is when the survey found that node, on the steady clock. The suggestion counts for newsLifetime.
 	suggestedAt int64
-	// doubt is the number of the message in which this replica asks its holder whether it really has the lease. It is 0 if no
-	// such question is open. askHolder asks, and resolveDoubt handles the answer.
-	doubt uint64
-	// doubting paces the repetitions of that question.
-	doubting backOff
+	// leaseQuery is the number of the message in which this replica asks its holder whether it really has the lease. It is 0 if no
+	// such question is open. askHolder asks, and onLeaseQueryReply handles the answer.
+	leaseQuery uint64
+	// leaseQuerying paces the repetitions of that question.
+	leaseQuerying backOff
 	// unheldSince is when this node found that no node decides the partition, on the steady clock. It is 0 if one does, or
 	// if this node is neither the owner nor the holder.
 	unheldSince int64
@@ -111,9 +111,9 @@ type Partition struct {
 	journaling journaling
 	// lineages is the number of lineages that this node has begun for the partition. It goes into the ID of the next one.
 	lineages uint64
-	// calmSince is when the situation, the lineage or the place of a copy last changed, on the steady clock. The holder folds
+	// stableSince is when the situation, the lineage or the place of a copy last changed, on the steady clock. The holder folds
 	// the lineage only foldAfter later. If it keeps a change log, it drops obsolete copies only KeepCleared later.
-	calmSince int64
+	stableSince int64
 
 	// local has the counts that this node decided while it could reach no holder. It is nil if there are none.
 	local *shard.Table

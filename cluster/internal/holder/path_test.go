@@ -46,7 +46,7 @@ func TestPathTriesOtherNodesAfterAFailure(t *testing.T) {
 			peers.SetPlacement(firstTime, &Placement{Others: []Member{{named("A"), Active}, {named("B"), Active}}, Owners: []rpc.Node{named(c.owner)}, Replicas: []rpc.Node{named(c.replica)}})
 			for _, name := range []string{"self", "A", "B"} {
 				if strings.Contains(c.lost, name) {
-					peers.MarkDisconnected(firstTime, id(name))
+					peers.NoteDisconnected(firstTime, id(name))
 				}
 			}
 			p := peers.Path(0)

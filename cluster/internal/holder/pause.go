@@ -32,16 +32,16 @@ func (d *Detector) CountPauses(now int64) uint64 {
 		c.lateness.noteOwnStall()
 	}
 	d.resumed.Store(&pause{from: d.lastTick.Load(), to: now})
-	d.doubtMembers(now)
+	d.expectCopies(now)
 	d.rest.active = true
 	pauses := d.pauses.Add(1)
 	d.lastTick.Store(now) // last: a goroutine that sees it must see the new number
 	return pauses
 }
 
-// RecordPause counts a pause that this node's own clock does not show, as when its machine was
+// NotePause counts a pause that this node's own clock does not show, as when its machine was
 // suspended.
-func (d *Detector) RecordPause() { d.pauses.Add(1) }
+func (d *Detector) NotePause() { d.pauses.Add(1) }
 
 // StoodStill returns the length of a pause of this node that has just ended, or 0.
 func (d *Detector) StoodStill(now int64) time.Duration {
@@ -55,13 +55,13 @@ func (d *Detector) StoodStill(now int64) time.Duration {
 
 // reviewPauseLimit makes this node notice each pause after which a member may take over. The caller must hold mu.
 func (d *Detector) reviewPauseLimit() {
-	limit := d.calm.Silence
-	if d.rest.said == overloaded {
-		limit = d.busy.Silence
+	limit := d.normalLimits.Silence
+	if d.rest.announced == overloaded {
+		limit = d.overloadLimits.Silence
 	}
 	for _, c := range d.contacts {
-		if c.alive && c.answered < d.rest.saidSince { // it may not know of the overload
-			limit = min(limit, d.calm.Silence)
+		if c.alive && c.answered < d.rest.announcedSince { // it may not know of the overload
+			limit = min(limit, d.normalLimits.Silence)
 		}
 	}
 	d.pauseLimit.Store(int64(limit))

@@ -34,7 +34,7 @@ func TestResumedHolderAsksBeforeItDecides(t *testing.T) {
 
 // C is the new replica, but its answer is late, and the holder is paused. The old replica does not
 // know that C has taken over, so the holder must ask C.
-func TestResumedHolderAsksTheNewBackup(t *testing.T) {
+func TestResumedHolderAsksTheNewReplica(t *testing.T) {
 	h := newCluster(t, "B", "C")
 	h.hold = func(m packet) bool {
 		return m.Kind == updateReceived && m.from == "C" && h.nodes["C"].p.role == roleReplica
@@ -116,7 +116,7 @@ func TestResumedSingleNodeGoesOnAtOnce(t *testing.T) {
 }
 
 // B took over while A was paused, and has failed since. Its replica C has newer counts than A.
-func TestResumedHolderStepsDownForANewerBackup(t *testing.T) {
+func TestResumedHolderStepsDownForANewerReplica(t *testing.T) {
 	h := newCluster(t, "B", "C")
 	h.take("A", 1, 3)
 	h.run(100 * time.Millisecond)
@@ -141,7 +141,7 @@ func TestResumedHolderStepsDownForANewerBackup(t *testing.T) {
 
 // The replica B is paused. The holder A replaces it, hands over to C and leaves. When B resumes, its
 // holder is gone, but its copy is old.
-func TestOutdatedBackupDoesNotTakeOver(t *testing.T) {
+func TestOutdatedReplicaDoesNotTakeOver(t *testing.T) {
 	h := newCluster(t, "B", "C")
 	h.take("A", 1, 3)
 	h.run(100 * time.Millisecond)
@@ -170,7 +170,7 @@ func between(a, b string) func(packet) bool {
 }
 
 // A cannot reach its replica B for three seconds, so C becomes the replica. Then A fails.
-func TestReplacedBackupDoesNotTakeOver(t *testing.T) {
+func TestReplacedReplicaDoesNotTakeOver(t *testing.T) {
 	h := newCluster(t, "B", "C")
 	h.take("A", 1, 3)
 	h.run(100 * time.Millisecond)
@@ -194,7 +194,7 @@ func TestReplacedBackupDoesNotTakeOver(t *testing.T) {
 }
 
 // The holder lives, but its first answers are late.
-func TestResumedBackupWaitsForItsHolder(t *testing.T) {
+func TestResumedReplicaWaitsForItsHolder(t *testing.T) {
 	h := newCluster(t, "B")
 	h.nodes["B"].down = true
 	h.run(4 * time.Second)
@@ -206,7 +206,7 @@ func TestResumedBackupWaitsForItsHolder(t *testing.T) {
 }
 
 // The replica is paused and the holder fails meanwhile. A fourth node is unreachable.
-func TestResumedBackupDoesNotWaitForAnUnreachableNode(t *testing.T) {
+func TestResumedReplicaDoesNotWaitForAnUnreachableNode(t *testing.T) {
 	h := newCluster(t, "B", "C")
 	h.add("D")
 	h.views("A", "B", "C", "D")
@@ -259,7 +259,7 @@ func TestNodePausedDuringAGrantFindsTheHolder(t *testing.T) {
 
 // Holder and replica are paused together, and C opens the partition. The two must not confirm each
 // other.
-func TestResumedHolderAndBackupAskAThirdNode(t *testing.T) {
+func TestResumedHolderAndReplicaAskAThirdNode(t *testing.T) {
 	h := newCluster(t, "B", "C")
 	h.take("A", 1, 3)
 	h.run(100 * time.Millisecond)
@@ -279,7 +279,7 @@ func TestNoDecisionAfterAPause(t *testing.T) {
 	for round := range 3000 {
 		peers := NewPeers(id("self"), 1, SilenceLimit, firstTime)
 		for i := range 8 {
-			peers.MarkAlive(firstTime, id(fmt.Sprint(i)))
+			peers.NoteAlive(firstTime, id(fmt.Sprint(i)))
 		}
 		p := New(0, peers, func() int64 { return firstTime }, shard.NewRoom(0))
 		p.role, p.confirmedAtPause = roleHolder, peers.CountPauses(firstTime)

@@ -84,8 +84,8 @@ func (p *Placement) preferOtherZones(nodes []rpc.Node) []rpc.Node {
 type Peers struct {
 	Detector
 	flows    flows
-	copying  pace  // copying limits how many words a second this node sends to build copies.
-	journals turns // journals makes the partitions take turns at sending their journals.
+	copying  copyThrottle // copying limits how many words a second this node sends to build copies.
+	journals turns        // journals makes the partitions take turns at sending their journals.
 }
 
 // NewPeers returns the Peers of a node that knows no other node yet. Each partition gets 0 or 1
@@ -164,19 +164,19 @@ const (
 	wordBurst = 10 * time.Millisecond // how far it may be ahead of that
 )
 
-// pace limits how fast a node builds copies on a quick link, so that moving partitions leaves CPU time for
+// copyThrottle limits how fast a node builds copies on a quick link, so that moving partitions leaves CPU time for
 // decisions. It is a leaky bucket: the time at which the words sent so far would have been sent
 // at an even rate.
-type pace struct{ sent atomic.Int64 }
+type copyThrottle struct{ sent atomic.Int64 }
 
 // allows reports whether the node may send words now.
-func (p *pace) allows(now int64) bool { return p.sent.Load()-now <= int64(wordBurst) }
+func (t *copyThrottle) allows(now int64) bool { return t.sent.Load()-now <= int64(wordBurst) }
 
 // count notes that the node has sent words.
-func (p *pace) count(now int64, words int) {
+func (t *copyThrottle) count(now int64, words int) {
 	for {
-		sent := p.sent.Load()
-		if p.sent.CompareAndSwap(sent, max(sent, now)+int64(words)*int64(wordTime)) {
+		sent := t.sent.Load()
+		if t.sent.CompareAndSwap(sent, max(sent, now)+int64(words)*int64(wordTime)) {
 			return
 		}
 	}

@@ -77,7 +77,7 @@ func (n *probe) hears(from string, kind rpc.MessageKind, epoch uint64, holder st
 
 // finds delivers an answer to the node's survey, or to its question to the holder.
 func (n *probe) finds(from string, r role, epoch uint64, holder string) *probe {
-	number := max(n.p.survey.number, n.p.doubt)
+	number := max(n.p.survey.number, n.p.leaseQuery)
 	return n.receives(from, rpc.Message{Kind: statusReply, Number: number, Flags: uint8(r), Epoch: epoch, Node: idOrZero(holder)})
 }
 
@@ -103,7 +103,7 @@ func (n *probe) waits(d time.Duration) *probe { return n.acts(func() { n.h.run(d
 
 func (n *probe) isCalled() *probe { return n.acts(func() { n.h.route(n.name, &Call{}) }) }
 
-func (n *probe) pauses() *probe { return n.acts(n.p.peers.RecordPause) }
+func (n *probe) pauses() *probe { return n.acts(n.p.peers.NotePause) }
 
 // sees gives the node another view.
 func (n *probe) sees(owner, replica string) *probe {

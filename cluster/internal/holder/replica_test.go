@@ -49,7 +49,7 @@ func TestRecoveryMergesTheRemainingCopies(t *testing.T) {
 	expect(t, "units that only B knew", h.units("C", 2), 3)
 }
 
-func TestRefundReachesTheBackup(t *testing.T) {
+func TestRefundReachesTheReplica(t *testing.T) {
 	h := newCluster(t, "B", "C")
 	h.take("A", 1, 9)
 	h.run(100 * time.Millisecond)
@@ -66,7 +66,7 @@ func TestRefundReachesTheBackup(t *testing.T) {
 	expect(t, "units at the new holder", h.units("B", 1), 0)
 }
 
-func TestRefundNeedsTheAnswerOfTheBackup(t *testing.T) {
+func TestRefundNeedsTheAnswerOfTheReplica(t *testing.T) {
 	h := newCluster(t, "B", "C")
 	a := h.nodes["A"].p
 	h.take("A", 1, 9)
@@ -83,7 +83,7 @@ func TestRefundNeedsTheAnswerOfTheBackup(t *testing.T) {
 
 // A firewall blocks messages to the replica but not gossip. The holder must not collect changes for
 // it for ever.
-func TestUnreachableBackupIsReplaced(t *testing.T) {
+func TestUnreachableReplicaIsReplaced(t *testing.T) {
 	h := newCluster(t, "B", "C")
 	h.take("A", 1, 3)
 	h.run(100 * time.Millisecond)
@@ -103,7 +103,7 @@ func TestUnreachableBackupIsReplaced(t *testing.T) {
 }
 
 // Of two nodes, none can replace the replica.
-func TestHolderCollectsNothingForAnUnreachableBackup(t *testing.T) {
+func TestHolderCollectsNothingForAnUnreachableReplica(t *testing.T) {
 	h := newCluster(t, "B")
 	h.lose = func(m packet) bool { return m.to == "B" }
 	h.run(3200 * time.Millisecond)
@@ -117,7 +117,7 @@ func TestHolderCollectsNothingForAnUnreachableBackup(t *testing.T) {
 }
 
 // B's own view still makes it the replica.
-func TestRevokedBackupForwardsToTheNewOne(t *testing.T) {
+func TestRevokedReplicaForwardsToTheNewOne(t *testing.T) {
 	h := newCluster(t, "B", "C")
 	h.take("A", 1, 4)
 	h.view("A", "A", "C", "B")
@@ -135,7 +135,7 @@ func TestRevokedBackupForwardsToTheNewOne(t *testing.T) {
 }
 
 // A hands over to J and fails before B, its old replica, drops its copy.
-func TestRevokedBackupDoesNotTakeOver(t *testing.T) {
+func TestRevokedReplicaDoesNotTakeOver(t *testing.T) {
 	h := newCluster(t, "B", "C")
 	h.take("A", 1, 8)
 	h.add("J")
@@ -160,7 +160,7 @@ func TestRevokedBackupDoesNotTakeOver(t *testing.T) {
 
 // In a cluster without replicas the old holder has a copy after a handover. The holder forgets that
 // copy only when it cannot take over any more.
-func TestUnwantedBackupIsRevoked(t *testing.T) {
+func TestUnwantedReplicaIsRevoked(t *testing.T) {
 	h := newCluster(t, "B", "C")
 	for _, n := range h.nodes {
 		n.peers.replicas = 0
@@ -177,7 +177,7 @@ func TestUnwantedBackupIsRevoked(t *testing.T) {
 }
 
 // The new holder fails before it has built a replica. The old holder still has the copy.
-func TestOldHolderIsTheBackupAtFirst(t *testing.T) {
+func TestOldHolderIsTheReplicaAtFirst(t *testing.T) {
 	h := newCluster(t, "B", "C")
 	h.take("A", 1, 7)
 	h.add("J")
@@ -198,7 +198,7 @@ func TestOldHolderIsTheBackupAtFirst(t *testing.T) {
 }
 
 // Otherwise it could take over although there is a new holder.
-func TestOldBackupIsRevokedBeforeTheGrant(t *testing.T) {
+func TestOldReplicaIsRevokedBeforeTheGrant(t *testing.T) {
 	h := newCluster(t, "B", "C")
 	h.add("J")
 	var wasReplica []bool

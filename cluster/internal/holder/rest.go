@@ -26,11 +26,11 @@ const (
 
 // rest is the detector's state of rest. Detector.mu protects it.
 type rest struct {
-	activeAt  int64    // activeAt is when this node last had a reason not to rest, on the steady clock.
-	active    bool     // active is true if this node has had such a reason since the last beat.
-	said      activity // said is the activity that this node's last heartbeats announced.
-	saidAt    int64    // saidAt is when those heartbeats were sent.
-	saidSince int64    // saidSince is when the heartbeats began to announce that activity.
+	activeAt       int64    // activeAt is when this node last had a reason not to rest, on the steady clock.
+	active         bool     // active is true if this node has had such a reason since the last beat.
+	announced      activity // announced is the activity that this node's last heartbeats announced.
+	announcedAt    int64    // announcedAt is when those heartbeats were sent.
+	announcedSince int64    // announcedSince is when the heartbeats began to announce that activity.
 }
 
 // TickIdle is Tick for a node that has had no request since the last beat. It reports whether it has left the
@@ -50,7 +50,7 @@ func (d *Detector) excuseResting(now int64) {
 
 // answers reports whether the peer has answered every heartbeat, and is not silent.
 func (d *Detector) answers(now int64, c *contact) bool {
-	return c.unanswered == 0 && now-c.activeAt < int64(d.calm.Silence)
+	return c.unanswered == 0 && now-c.activeAt < int64(d.normalLimits.Silence)
 }
 
 // nextActivity returns what this node's heartbeats should say now. The caller must hold mu.
@@ -80,13 +80,13 @@ func (d *Detector) nextActivity(now int64) activity {
 
 // skips reports whether a beat needs no heartbeats. Otherwise it notes what they say.
 func (r *rest) skips(now int64, next activity) bool {
-	due := now-r.saidAt > int64(restBeat-Beat/2) // timers are not exact
-	if r.said == resting && next == resting && !due {
+	due := now-r.announcedAt > int64(restBeat-Beat/2) // timers are not exact
+	if r.announced == resting && next == resting && !due {
 		return true
 	}
-	if next != r.said {
-		r.saidSince = now
+	if next != r.announced {
+		r.announcedSince = now
 	}
-	r.said, r.saidAt = next, now
+	r.announced, r.announcedAt = next, now
 	return false
 }

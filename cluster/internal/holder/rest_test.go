@@ -56,7 +56,7 @@ func TestRestingPeerIsSilentOnlyAfterAnUnansweredHeartbeat(t *testing.T) {
 
 func TestTroubleEndsRest(t *testing.T) {
 	for name, trouble := range map[string]func(*heartbeats){
-		"a broken connection": func(b *heartbeats) { b.p.MarkDisconnected(b.at(), id("B")) },
+		"a broken connection": func(b *heartbeats) { b.p.NoteDisconnected(b.at(), id("B")) },
 		"a new view": func(b *heartbeats) {
 			b.p.SetPlacement(b.at(), &Placement{Others: slices.Clone(b.p.Placement().Others)})
 		},

@@ -71,7 +71,7 @@ func (p *Partition) become(next role) {
 		p.copy = copyState{}
 	}
 	if p.canTakeOver() {
-		p.ableSince = p.now
+		p.canTakeOverSince = p.now
 	}
 	if next == roleReplica { // the message that says so may have been under way for long
 		p.confirmedAtPause, p.inquiry = 0, inquiry{}
@@ -89,8 +89,8 @@ func (p *Partition) becomeHolder(epoch uint64) {
 func (p *Partition) resetLease(epoch uint64) {
 	p.epoch, p.holder = epoch, p.peers.self
 	p.degradeNext, p.contested = false, false
-	p.lease, p.calmSince = lease{obsolete: make(map[rpc.Node]backOff)}, p.now
-	p.inquiry, p.survey, p.doubt = inquiry{}, survey{}, 0
+	p.lease, p.stableSince = lease{obsolete: make(map[rpc.Node]backOff)}, p.now
+	p.inquiry, p.survey, p.leaseQuery = inquiry{}, survey{}, 0
 }
 
 // demote makes a replica a mere copy that follows no holder.

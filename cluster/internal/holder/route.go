@@ -41,12 +41,12 @@ type Call struct {
 	tried  bool  // tried is true if this node has itself asked Failed in vain.
 	sentAt int64 // sentAt is when this node asked Failed, on the steady clock. It is 0 if this node could not connect.
 	until  int64 // until is when the call stops waiting, on the steady clock.
-	waited bool  // waited is true once the call has waited. It may wait again only after RecordFailure.
+	waited bool  // waited is true once the call has waited. It may wait again only after NoteFailure.
 }
 
-// RecordFailure notes that this node could not get an answer from the other one either. sentAt
+// NoteFailure notes that this node could not get an answer from the other one either. sentAt
 // is when it sent the call, or 0 if it could not connect.
-func (c *Call) RecordFailure(failed rpc.Node, sentAt int64) {
+func (c *Call) NoteFailure(failed rpc.Node, sentAt int64) {
 	c.Failed, c.tried, c.sentAt, c.waited = failed, true, sentAt, false
 }
 
@@ -138,7 +138,7 @@ func (p *Partition) routeReplica(c *Call) Route {
 
 // holderFailed reports whether the holder has failed the call, and does not answer this node either.
 func (p *Partition) holderFailed(c *Call) bool {
-	return sameNode(c.Failed, p.holder) && p.peers.failed(p.now, p.holder, c.tried && c.sentAt > p.ableSince)
+	return sameNode(c.Failed, p.holder) && p.peers.failed(p.now, p.holder, c.tried && c.sentAt > p.canTakeOverSince)
 }
 
 // routeBySurvey starts a survey for a call if no holder is known.

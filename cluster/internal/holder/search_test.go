@@ -90,11 +90,11 @@ func TestOwnerAsksAllIfTheHolderHasMovedOn(t *testing.T) {
 	expect(t, "openings", h.sum.Opened, 1)
 }
 
-func TestCallFindsTheBackupWhileTheOwnerAsksOnlyTheHolder(t *testing.T) {
+func TestCallFindsTheReplicaWhileTheOwnerAsksOnlyTheHolder(t *testing.T) {
 	h := newWaitingOwner(t)
 	h.hold = answersOf("A")
 	h.waitFor("D asks A", func() bool { return h.nodes["D"].p.survey.number != 0 })
 	call := Call{}
-	call.RecordFailure(id("A"), h.now)
+	call.NoteFailure(id("A"), h.now)
 	expect(t, "call", h.call("D", call), Route{Action: Forward, To: id("B")})
 }

@@ -128,7 +128,7 @@ func TestTakeoverFromALivingHolderIsDegradedUntilItsCountsArrive(t *testing.T) {
 		lost := func() bool { return h.nodes["B"].p.Lost(checkOf(1, 1), h.now) }
 		h.hold = func(m packet) bool { return AboutPartition(&m.Message) }
 		call := Call{Hop: 1}
-		call.RecordFailure(id("A"), h.now)
+		call.NoteFailure(id("A"), h.now)
 		expect(t, "call", h.call("B", call), Route{Action: Decide, Degraded: true})
 		h.take("A", 1, 3)
 		expect(t, "lost at first", lost(), true)

@@ -35,12 +35,12 @@ func (p *Partition) Status(now int64) Status {
 		s.Unheld = time.Duration(now - p.unheldSince)
 	}
 	if p.role == roleHolder {
-		b := &p.lease.replica
-		s.Unreplicated = !b.exists() || b.revoked
-		s.ReplicaLags = b.exists() && b.lags()
-		s.Admitted, s.LostAt, s.LostUntil = b.admitted, p.lineage.Loss.At, p.lineage.Loss.Until
-		if b.changedAt != 0 && (b.exists() || p.deservesReplica()) {
-			s.Lag = time.Duration(now - b.changedAt)
+		replica := &p.lease.replica
+		s.Unreplicated = !replica.exists() || replica.revoked
+		s.ReplicaLags = replica.exists() && replica.lags()
+		s.Admitted, s.LostAt, s.LostUntil = replica.admitted, p.lineage.Loss.At, p.lineage.Loss.Until
+		if replica.changedAt != 0 && (replica.exists() || p.deservesReplica()) {
+			s.Lag = time.Duration(now - replica.changedAt)
 		}
 	}
 	return s
@@ -88,8 +88,8 @@ func (p *Partition) BatchNumber() uint64 { return p.number }
 // number. It is also true if there is no replica. Unlike ReplicaHas, it becomes true even if the
 // count changes all the time.
 func (p *Partition) Replicated(number uint64) bool {
-	b := &p.lease.replica
-	return !b.exists() || b.acknowledged > number || !b.lags()
+	replica := &p.lease.replica
+	return !replica.exists() || replica.acknowledged > number || !replica.lags()
 }
 
 // Flush sends changes to the replica without waiting for the next beat, or for the window.
@@ -100,7 +100,7 @@ func (p *Partition) Flush(now int64, out *Out) {
 }
 
 func (p *Partition) flush(pri priority) {
-	if b := &p.lease.replica; p.role == roleHolder && b.exists() && b.lags() {
-		p.sendUpdate(b, pri)
+	if replica := &p.lease.replica; p.role == roleHolder && replica.exists() && replica.lags() {
+		p.sendUpdate(replica, pri)
 	}
 }

@@ -99,15 +99,15 @@ func (p *Partition) IdleUntil() int64 {
 		}
 	case roleHolder:
 		want, owns := p.replicaPlace()
-		b := &p.lease.replica
-		sent := want.IsZero() || !b.lags() && b.inFlight == 0 && p.peers.inView(want)
+		replica := &p.lease.replica
+		sent := want.IsZero() || !replica.lags() && replica.inFlight == 0 && p.peers.inView(want)
 		if p.contested {
 			return 0
 		}
-		if p.journaling.unshared && p.peers.missesMembers() {
+		if p.journaling.unreplicated && p.peers.missesMembers() {
 			return 0
 		}
-		if owns && sent && b.to == want && b.revocation == 0 && len(p.lease.obsolete) == 0 && len(p.lease.arrivals) == 0 {
+		if owns && sent && replica.to == want && replica.revocation == 0 && len(p.lease.obsolete) == 0 && len(p.lease.arrivals) == 0 {
 			return math.MaxInt64
 		}
 	}
@@ -120,7 +120,7 @@ func (p *Partition) maintain() {
 		p.endSurvey()
 	}
 	if s := p.peers.situationWithoutPauses(); s != p.situation {
-		p.situation, p.calmSince = s, p.now
+		p.situation, p.stableSince = s, p.now
 		p.searching = backOff{}
 		for _, s := range []*stream{&p.lease.replica, &p.lease.next, &p.copy.merging.stream, &p.localStream.stream} {
 			s.hurry()

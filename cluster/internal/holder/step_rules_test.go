@@ -9,13 +9,13 @@ import (
 func TestContestedPartitionIsNotIdle(t *testing.T) {
 	b := replicaB(t).sees("B", "C")
 	call := Call{Hop: 1}
-	call.RecordFailure(id("A"), b.h.now)
+	call.NoteFailure(id("A"), b.h.now)
 	b.h.route("B", &call)
 	b.isAnswered("C", updateReceived).isAnswered("C", updateReceived).isIdle(false)
 	b.waits(holdOff).isIdle(true)
 }
 
-func TestHolderIsNotIdleUntilItsBackupHasAllChanges(t *testing.T) {
+func TestHolderIsNotIdleUntilItsReplicaHasAllChanges(t *testing.T) {
 	a := holderA(t).isIdle(true)
 	a.h.take("A", 1, 1)
 	a.isIdle(false).ticks().isIdle(false).isAnswered("B", updateReceived).isIdle(true)
@@ -28,7 +28,7 @@ func TestHolderIsNotIdleUntilObsoleteCopiesAreDropped(t *testing.T) {
 func TestHolderIsNotIdleWhileItsJournalIsDue(t *testing.T) {
 	a := holderA(t).misses("D")
 	a.isAnswered("B", updateReceived).isIdle(true)
-	a.p.journaling.unshared = true
+	a.p.journaling.unreplicated = true
 	a.isIdle(false)
 }
 
@@ -59,7 +59,7 @@ func TestOwnerWithoutTheLeaseIsNotIdle(t *testing.T) {
 	b.ticks().isIdle(false)
 }
 
-func TestHolderIsNotIdleWhileItsBackupIsRevokedOrOwesAnAnswer(t *testing.T) {
+func TestHolderIsNotIdleWhileItsReplicaIsRevokedOrOwesAnAnswer(t *testing.T) {
 	revoked, owing := holderA(t), holderA(t)
 	revoked.p.lease.replica.revocation = fresh
 	revoked.isIdle(false)
@@ -68,7 +68,7 @@ func TestHolderIsNotIdleWhileItsBackupIsRevokedOrOwesAnAnswer(t *testing.T) {
 }
 
 // A's messages arrive, but it answers no heartbeat. So it may soon choose another replica, whatever it has just said.
-func TestBackupIsNotIdleWhileItsHolderIsUnreachable(t *testing.T) {
+func TestReplicaIsNotIdleWhileItsHolderIsUnreachable(t *testing.T) {
 	b := replicaB(t)
 	b.h.hold = func(m packet) bool { return m.from == "A" && m.Kind == pong }
 	b.waits(unreachableAfter+Beat).is(roleReplica, 1, "A")

@@ -191,9 +191,9 @@ func (p *Partition) onStatusReply(from rpc.Node, m *rpc.Message) {
 	if m.Stamp.Lineage != 0 {
 		p.peers.learnBreak(p.now-(p.clock()-int64(m.Stamp.Clock)), p.now+int64(min(m.Stamp.Number, uint64(2*leaky.MaxWindow))))
 	}
-	if p.doubt != 0 && m.Number == p.doubt {
-		p.doubt = 0
-		p.resolveDoubt(from, f)
+	if p.leaseQuery != 0 && m.Number == p.leaseQuery {
+		p.leaseQuery = 0
+		p.onLeaseQueryReply(from, f)
 		return
 	}
 	s := &p.survey
@@ -268,7 +268,8 @@ func (p *Partition) endSurvey() {
 	case p.role == roleHolder:
 		p.endSurveyAsHolder(&s, f)
 		return
-	case p.canTakeOver() && p.confirmedAtPause != s.pauses && s.startedAt >= p.ableSince: // else it began before this node was the replica
+	case p.canTakeOver() && p.confirmedAtPause != s.pauses && s.startedAt >= p.canTakeOverSince:
+		// A survey that began before this node was the replica cannot confirm that role.
 		p.endSurveyAsReplica(&s, f)
 		return
 	}
@@ -353,19 +354,19 @@ func (p *Partition) onSuggestTakeover(_ rpc.Node, m *rpc.Message) {
 
 // askHolder asks the holder of this replica whether it really is the holder.
 func (p *Partition) askHolder() {
-	if p.doubt == 0 {
-		p.doubting = backOff{}
+	if p.leaseQuery == 0 {
+		p.leaseQuerying = backOff{}
 	}
-	if !p.doubting.try(p.now) {
+	if !p.leaseQuerying.try(p.now) {
 		return
 	}
-	p.doubt = p.nextNumber()
-	p.sendMessage(p.holder, rpc.Message{Kind: askStatus, Number: p.doubt})
+	p.leaseQuery = p.nextNumber()
+	p.sendMessage(p.holder, rpc.Message{Kind: askStatus, Number: p.leaseQuery})
 }
 
-// resolveDoubt handles the answer to askHolder. If that node is not the holder and knows no
+// onLeaseQueryReply handles the answer to askHolder. If that node is not the holder and knows no
 // other, this replica takes over.
-func (p *Partition) resolveDoubt(from rpc.Node, f finding) {
+func (p *Partition) onLeaseQueryReply(from rpc.Node, f finding) {
 	switch {
 	case !p.canTakeOver() || from != p.holder || f.role >= roleRecovering:
 	case f.holder != from && !f.replaced && p.isPeer(f.holder):

@@ -61,7 +61,7 @@ func TestOwnerCollectsCopiesBeforeItOpens(t *testing.T) {
 	searchingC(t).findsNothingAt("A", "B").finds("D", roleCopy, 1, "").is(roleRecovering, 2, "C").sends("askBuckets to D")
 }
 
-func TestOwnerAsksTheNewestBackupToTakeOver(t *testing.T) {
+func TestOwnerAsksTheNewestReplicaToTakeOver(t *testing.T) {
 	c := searchingC(t).findsNothingAt("A").finds("B", roleReplica, 3, "A").finds("D", roleReplica, 1, "A")
 	c.sends("suggestTakeover to B").forwardsTo("B")
 }
@@ -84,14 +84,14 @@ func TestSurveyTellsTheOwnerThatMembersWereLost(t *testing.T) {
 	expect(t, "lost", h.nodes["A"].p.lineage.Lost(), true)
 }
 
-func TestOnlyTheBackupOfTheNamedHolderFollowsASuggestion(t *testing.T) {
+func TestOnlyTheReplicaOfTheNamedHolderFollowsASuggestion(t *testing.T) {
 	revokedB(t).misses("A").hears("C", suggestTakeover, 1, "A").is(roleCopy, 1, "A")
 	b := replicaB(t).misses("A")
 	b.hears("C", suggestTakeover, 0, "A").hears("C", suggestTakeover, 1, "D").is(roleReplica, 1, "A")
 	b.hears("C", suggestTakeover, 1, "A").is(roleHolder, 3, "B")
 }
 
-func TestBackupTakesOverFromALivingNodeOnlyIfThatKnowsNoHolder(t *testing.T) {
+func TestReplicaTakesOverFromALivingNodeOnlyIfThatKnowsNoHolder(t *testing.T) {
 	doubtingB(t).sends("askStatus to A").hears("C", suggestTakeover, 1, "A").sends("")
 	doubtingB(t).finds("A", roleHolder, 1, "A").is(roleReplica, 1, "A")
 	doubtingB(t).finds("A", roleNone, 2, "C").is(roleCopy, 2, "C")
@@ -103,7 +103,7 @@ func TestOutdatedAnswerOfTheHolderCausesNoTakeover(t *testing.T) {
 	doubtingB(t).gets("A", revokeReplica, 1, fresh).finds("A", roleNone, 1, "").is(roleCopy, 1, "A")
 }
 
-func TestBackupAsksAHolderThatDeniesBeingOne(t *testing.T) {
+func TestReplicaAsksAHolderThatDeniesBeingOne(t *testing.T) {
 	replicaB(t).hears("C", currentHolder, 1, "").sends("").hears("A", currentHolder, 1, "").sends("askStatus to A")
 }
 

@@ -93,57 +93,57 @@ func (p *Partition) KeepChangeLog(whole bool) { p.logged, p.unsaved = true, unsa
 
 // Unsaved returns what has changed since its last call, and false if nothing has. It says nothing about an
 // incomplete copy, because the old one on the disk is of more use.
-func (p *Partition) Unsaved(at int64) (merge.Record, bool) {
+func (p *Partition) Unsaved(at int64) (merge.Delta, bool) {
 	u := &p.unsaved
 	if p.role == roleNone && u.clearedAt != 0 && at-u.clearedAt >= int64(KeepCleared) {
 		*u = unsaved{}
-		return merge.Record{Partition: p.id, Replaces: true, Revises: true}, true
+		return merge.Delta{Partition: p.id, Replaces: true, Revises: true}, true
 	}
 	p.markUnsent()
 	if !p.hasCopy() || len(u.list) == 0 && !u.revised && !u.replaces {
-		return merge.Record{}, false
+		return merge.Delta{}, false
 	}
 	p.lease.uncopied.copied()
-	r := merge.Record{Partition: p.id, Revises: u.revised, Lineage: merge.Lineage{Head: p.lineage.Head}}
+	delta := merge.Delta{Partition: p.id, Revises: u.revised, Lineage: merge.Lineage{Head: p.lineage.Head}}
 	if u.revised {
-		r.Lineage = p.storedLineage()
+		delta.Lineage = p.storedLineage()
 	}
 	if u.replaces {
-		r, _ = p.Whole(at)
+		delta, _ = p.Whole(at)
 	} else {
 		fingerprints := u.distinct()
-		r.Words = make([]merge.Word, len(fingerprints))
+		delta.Words = make([]merge.Word, len(fingerprints))
 		for _, fingerprint := range fingerprints {
 			p.table.Prefetch(fingerprint)
 		}
 		for i, fingerprint := range fingerprints {
-			r.Words[i] = merge.Word{Fingerprint: fingerprint, Word: p.table.Get(fingerprint)}
+			delta.Words[i] = merge.Word{Fingerprint: fingerprint, Word: p.table.Get(fingerprint)}
 		}
 	}
 	*u = unsaved{marks: u.emptied()}
-	return r, true
+	return delta, true
 }
 
 // Whole returns the table with its lineage, and false if this node has no complete copy.
-func (p *Partition) Whole(at int64) (merge.Record, bool) {
+func (p *Partition) Whole(at int64) (merge.Delta, bool) {
 	if !p.hasCopy() {
-		return merge.Record{}, false
+		return merge.Delta{}, false
 	}
 	p.lease.uncopied.copied()
 	all := words(p.table, at, func(uint64, leaky.Word) bool { return true })
-	return merge.Record{Partition: p.id, Replaces: true, Revises: true, Lineage: p.storedLineage(), Words: all}, true
+	return merge.Delta{Partition: p.id, Replaces: true, Revises: true, Lineage: p.storedLineage(), Words: all}, true
 }
 
 // storedLineage returns the lineage for the disk. Each start freezes all words in a part. A single node stores such
 // parts folded, as they soon will be, so that its files do not grow while it keeps crashing. In a cluster, the
 // parts leave out what they repeat.
 func (p *Partition) storedLineage() merge.Lineage {
-	h := p.lineage.Clone()
-	h.Fold(p.peers.isOnlySelf)
-	h.DropRepeats(p.clock())
-	h.Head = p.lineage.Head
-	h.Revised = p.lineage.Revised
-	return h
+	lineage := p.lineage.Clone()
+	lineage.Fold(p.peers.isOnlySelf)
+	lineage.DropRepeats(p.clock())
+	lineage.Head = p.lineage.Head
+	lineage.Revised = p.lineage.Revised
+	return lineage
 }
 
 func (p *Partition) hasCopy() bool { return p.role != roleNone && !p.copy.partial }
@@ -169,25 +169,25 @@ func (p *Partition) Restore(fingerprint uint64, word leaky.Word, at int64) {
 }
 
 // Replay applies a record from the disk, after all calls of Restore.
-func (p *Partition) Replay(r *merge.Record, at int64) {
-	if r.Alone {
-		p.restoreLocal(&r.Lineage, at)
+func (p *Partition) Replay(delta *merge.Delta, at int64) {
+	if delta.Alone {
+		p.restoreLocal(&delta.Lineage, at)
 		return
 	}
-	if r.Replaces {
+	if delta.Replaces {
 		p.table.Clear()
-		p.table.Reserve(len(r.Words), at)
-	} else if p.role == roleNone && r.Lineage.Head.Number != 0 && (len(r.Words) > 0 || !r.Revises) {
+		p.table.Reserve(len(delta.Words), at)
+	} else if p.role == roleNone && delta.Lineage.Head.Number != 0 && (len(delta.Words) > 0 || !delta.Revises) {
 		return // changes of a copy that was deleted before the snapshot got to it
 	}
-	for _, w := range r.Words {
+	for _, w := range delta.Words {
 		p.table.Set(w.Fingerprint, w.Word, at)
 	}
-	if r.Revises {
-		p.lineage = r.Lineage
+	if delta.Revises {
+		p.lineage = delta.Lineage
 		p.lineage.RestoreRepeats(at)
 	} else if p.lineage.Known() {
-		p.lineage.Head.Number = r.Lineage.Head.Number
+		p.lineage.Head.Number = delta.Lineage.Head.Number
 	}
 	if p.copy.restored = p.lineage.Known() || p.table.Len() > 0; p.copy.restored {
 		p.become(roleCopy)
@@ -196,9 +196,9 @@ func (p *Partition) Replay(r *merge.Record, at int64) {
 	}
 }
 
-// EndReplay says when the disk was last written, and what the [Detector.Roster] was then.
-func (p *Partition) EndReplay(saved int64, roster []uint32) {
-	if h := &p.lineage; h.Known() && h.Saved == 0 {
-		h.Saved, h.Folded.Members = saved, slices.Clone(roster)
+// EndReplay says when the disk was last written, and what the [Detector.MemberIDs] was then.
+func (p *Partition) EndReplay(saved int64, memberIDs []uint32) {
+	if lineage := &p.lineage; lineage.Known() && lineage.Saved == 0 {
+		lineage.Saved, lineage.Folded.Members = saved, slices.Clone(memberIDs)
 	}
 }

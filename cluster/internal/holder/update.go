@@ -108,21 +108,21 @@ func (p *Partition) stage(m *rpc.Message) bool {
 	if m.Stamp.Number == 0 {
 		return true
 	}
-	h, err := c.chunks.decode(&m.Stamp)
+	lineage, err := c.chunks.decode(&m.Stamp)
 	if err != nil {
 		return false
 	}
-	p.storeBatch(c.staged, p.lacksMerge(&h))
-	h.Head.Number = m.Stamp.Number
-	p.lineage, p.unsaved.revised = h, true
+	p.storeBatch(c.staged, p.lacksMerge(&lineage))
+	lineage.Head.Number = m.Stamp.Number
+	p.lineage, p.unsaved.revised = lineage, true
 	c.chunks, c.staged, c.partial = nil, nil, false
 	return true
 }
 
 // lacksMerge reports whether the holder's lineage has taken in another one that this copy lacks.
-func (p *Partition) lacksMerge(h *merge.Lineage) bool {
-	versions := slices.Clone(h.Folded.Versions)
-	for _, part := range h.Parts {
+func (p *Partition) lacksMerge(lineage *merge.Lineage) bool {
+	versions := slices.Clone(lineage.Folded.Versions)
+	for _, part := range lineage.Parts {
 		versions = append(versions, part.Versions...)
 	}
 	return slices.ContainsFunc(versions, func(v merge.Version) bool { return !p.lineage.Covers(v) })

@@ -9,7 +9,7 @@ import (
 
 // The result of a merge takes several batches. If the replica took over with some of them and the old lineage,
 // their units would count again when the copy is offered to it.
-func TestBackupKeepsItsOldStateUntilAMergeIsComplete(t *testing.T) {
+func TestReplicaKeepsItsOldStateUntilAMergeIsComplete(t *testing.T) {
 	const counters = 3 * batchWords
 	h := newCluster(t, "B", "C")
 	rule, _ := leaky.NewRule(leaky.Period, 1000, window)

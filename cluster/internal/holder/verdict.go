@@ -71,7 +71,7 @@ func (v verdict) withholdsLease() bool {
 func (d *Detector) judge(now int64, c *contact, self selfState) verdict {
 	limit := d.limits(c).Silence
 	if self.suspectsItself() {
-		limit = d.calm.MaxSilence
+		limit = d.normalLimits.MaxSilence
 	}
 	return verdict{
 		peer:          c.lateness.state(now),
@@ -120,12 +120,12 @@ func (d *Detector) Patience(now int64, n rpc.Node, waited time.Duration) time.Du
 		return 0
 	}
 	silence := d.silence(now, c.heardAt) // even a resting peer must answer a call
-	return min(d.limits(c).Call-silence, d.calm.Deaf-waited)
+	return min(d.limits(c).Call-silence, d.normalLimits.Deaf-waited)
 }
 
 // deaf reports whether the peer has long owed the answer to a heartbeat, as on a link that fails one way.
 func (d *Detector) deaf(now int64, c *contact) bool {
-	return c.unanswered != 0 && now-c.unanswered >= int64(d.calm.Deaf)
+	return c.unanswered != 0 && now-c.unanswered >= int64(d.normalLimits.Deaf)
 }
 
 // reviewComplaints notes the members that may take over from this node, because they find it slow, and it does not find them

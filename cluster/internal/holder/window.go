@@ -8,10 +8,10 @@ const (
 	drained   = 256           // drained is a near peer's window while its queue drains. More would be a queue of its own on a narrow link.
 	fairStep  = minWindow / 4 // fairStep is added to each result, so that windows that share a link become equal.
 
-	estimateLasts = 2 * Beat               // estimateLasts is the shortest period of estimates, because changes leave in bursts.
-	baseLasts     = 500 * time.Millisecond // baseLasts is how long a short base lasts on average without confirmation.
-	baseStep      = 5 * time.Millisecond   // baseStep is how far one answer may raise the base beyond doubling it.
-	nearBase      = 20 * time.Millisecond  // nearBase is the base below which a peer counts as near.
+	minPeriod = 2 * Beat               // minPeriod is the shortest period of estimates, because changes leave in bursts.
+	baseLasts = 500 * time.Millisecond // baseLasts is how long a short base lasts on average without confirmation.
+	baseStep  = 5 * time.Millisecond   // baseStep is how far one answer may raise the base beyond doubling it.
+	nearBase  = 20 * time.Millisecond  // nearBase is the base below which a peer counts as near.
 )
 
 // sendWindow estimates how many bytes may be on their way to a peer: enough to keep the link busy, but so few that
@@ -23,7 +23,7 @@ const (
 // The ideas are those of the congestion control BBR, which has these names for them:
 //
 //	min RTT        base, the round trip without a queue
-//	ProbeRTT       while doubtsBase holds, the window lets the queue drain, and measures the base again
+//	ProbeRTT       while baseExpired holds, the window lets the queue drain, and measures the base again
 //	delivery rate  a sample's load divided by the time that it took; period.carried comes from the average rate
 //	max filter     size takes the best result of this period and the one before
 type sendWindow struct {
@@ -52,7 +52,7 @@ type period struct {
 // size returns the window in bytes. Current changes may fill it twice, unless that has just made an answer late:
 // a crash loses those that wait, and jitter makes the estimate too low.
 func (w *sendWindow) size(now int64, p priority) int {
-	if w.doubtsBase(now) {
+	if w.baseExpired(now) {
 		if w.isNear() && w.isInUse(now) {
 			return drained
 		}
@@ -69,10 +69,10 @@ func (w *sendWindow) size(now int64, p priority) int {
 	return min(max(size, minWindow), maxWindow)
 }
 
-// doubtsBase reports whether the base must be measured again, because answers have long been slow. Either the link is full, or
+// baseExpired reports whether the base must be measured again, because answers have long been slow. Either the link is full, or
 // the peer has become more distant or busy, which no smaller window cures. To tell which, the window lets the queue drain, as
 // BBR does. The windows of a node begin to drain at the same time, or each would measure the queue of the others.
-func (w *sendWindow) doubtsBase(now int64) bool {
+func (w *sendWindow) baseExpired(now int64) bool {
 	expiry := time.Duration(w.baseAt) + max(baseLasts/2, 8*w.base)
 	return time.Duration(now).Truncate(baseLasts) > expiry
 }
@@ -83,7 +83,7 @@ func (w *sendWindow) isNear() bool { return w.base < nearBase }
 
 func (w *sendWindow) isInUse(now int64) bool { return now-w.answeredAt < w.periodLength() }
 
-func (w *sendWindow) periodLength() int64 { return int64(max(estimateLasts, 3*w.base)) }
+func (w *sendWindow) periodLength() int64 { return int64(max(minPeriod, 3*w.base)) }
 
 func (w *sendWindow) advance(now int64) {
 	if now < w.periodEnd {
@@ -102,26 +102,26 @@ type sample struct {
 	load int           // load is the number of bytes that were under way when the batch left, including its own.
 	took time.Duration // took is how long the link needed for load, counted from the flow's quietSince when the batch left.
 
-	freed  int           // freed is the number of bytes that no earlier answer has acknowledged.
-	shared time.Duration // shared is the part of trip that the node's other windows may have caused.
+	freed       int           // freed is the number of bytes that no earlier answer has acknowledged.
+	othersQueue time.Duration // othersQueue is the part of trip that the node's other windows may have caused.
 }
 
 // measure learns from an answer. late is the round trip at which heartbeats are late.
 func (w *sendWindow) measure(now int64, s sample, late time.Duration) {
-	if w.doubtsBase(now) && w.isInUse(now) { // a window that drains must not forget its size
+	if w.baseExpired(now) && w.isInUse(now) { // a window that drains must not forget its size
 		w.periodEnd = now + w.periodLength()
 		w.this.carried, w.before.carried = 0, max(w.this.carried, w.before.carried) // a longer period would pass for a quicker link
 	}
 	w.answeredAt = now
 	w.measureBase(now, s)
 	w.queue = 0
-	if w.isNear() && !w.doubtsBase(now) {
+	if w.isNear() && !w.baseExpired(now) {
 		w.queue = s.trip - w.base
 	}
 	w.madeLate = s.trip >= max(late, 2*w.base)
-	allowed := max((late-w.base)/4, w.base/8)         // by which batches may prolong the round trip
-	isCalm := s.trip < late/2 && s.load > 2*minWindow // the window neither causes trouble, nor has collapsed
-	if isCalm || s.trip <= w.least+allowed {
+	allowed := max((late-w.base)/4, w.base/8)            // by which batches may prolong the round trip
+	isHealthy := s.trip < late/2 && s.load > 2*minWindow // the window neither causes trouble, nor has collapsed
+	if isHealthy || s.trip <= w.least+allowed {
 		w.baseAt = now
 	}
 	result := int64(s.load)
@@ -145,12 +145,12 @@ func (w *sendWindow) measureBase(now int64, s sample) {
 	}
 	w.least = min(w.least, s.trip)
 	w.base = min(w.base, s.trip)
-	isDrained := s.load <= 2*minWindow && w.doubtsBase(now-2*int64(s.trip))
+	isDrained := s.load <= 2*minWindow && w.baseExpired(now-2*int64(s.trip))
 	if !isDrained {
 		return
 	}
-	alone := max(s.trip-s.shared, w.base)  // another window may have drained sooner, and filled the link again
-	w.base = min(alone, 2*w.base+baseStep) // so it takes several answers to raise it far
+	alone := max(s.trip-s.othersQueue, w.base) // another window may have drained sooner, and filled the link again
+	w.base = min(alone, 2*w.base+baseStep)     // so it takes several answers to raise it far
 	if w.base == alone {
 		w.baseAt = now
 	}

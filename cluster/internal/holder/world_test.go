@@ -46,7 +46,7 @@ func (q *queue) Pop() any {
 
 // node is a node of the simulation.
 type node struct {
-	roll *roster.Roll // only with a ledger
+	roster *roster.Roster // only with a ledger
 
 	w     *world
 	id    rpc.Node
@@ -339,7 +339,7 @@ func (w *world) send(from *node, m Outgoing) {
 				return
 			}
 			to.step(func(out *Out) {
-				to.peers.MarkAlive(w.now, from.id)
+				to.peers.NoteAlive(w.now, from.id)
 				to.parts[msg.Partition].Receive(w.now, from.id, &msg, out)
 			})
 		})

@@ -17,12 +17,12 @@ var errGone = errors.New("cluster: the member has failed or left")
 
 // Confirm runs an exchange with each living member at the same time, and returns the sorted names of those with which
 // it has failed. A member needs no confirmation if it fails or leaves meanwhile.
-func Confirm(m Members, exchange func(*Witness) error) (unconfirmed []string) {
+func Confirm(m Members, exchange func(*RetryingPeer) error) (unconfirmed []string) {
 	living := Living(m)
 	errs := make([]error, len(living))
 	var calls sync.WaitGroup
 	for i, p := range living {
-		calls.Go(func() { errs[i] = exchange(&Witness{p, m}) })
+		calls.Go(func() { errs[i] = exchange(&RetryingPeer{p, m}) })
 	}
 	calls.Wait()
 	for i, p := range living {
@@ -33,23 +33,23 @@ func Confirm(m Members, exchange func(*Witness) error) (unconfirmed []string) {
 	return unconfirmed
 }
 
-// Witness is a member whose answers [Confirm] needs. Unlike a Peer, it follows the member to a new connection.
-type Witness struct {
+// RetryingPeer is a member whose answers [Confirm] needs. Unlike a Peer, it follows the member to a new connection.
+type RetryingPeer struct {
 	Peer    Peer // Peer is the latest connection to the member.
 	members Members
 }
 
 // Send is a [weir/internal/query.Sender]. It repeats a query until the member answers, for up to [timing.Evidence].
-func (w *Witness) Send(ctx context.Context, subject, text string) (string, error) {
+func (r *RetryingPeer) Send(ctx context.Context, subject, text string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, timing.Evidence)
 	defer cancel()
 	for {
-		p := current(w.members, w.Peer.Node())
+		p := current(r.members, r.Peer.Node())
 		switch {
 		case p == nil:
 			return "", errGone
 		case p.Greeted(): // otherwise its handshake is under way
-			w.Peer = p
+			r.Peer = p
 			answer, err := p.QueryWithin(ctx, timing.Evidence, subject, text)
 			if err == nil {
 				return answer, nil

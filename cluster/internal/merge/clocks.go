@@ -18,45 +18,45 @@ import (
 // beyond the horizon of counts that include it. [Lineage.Expose] makes the merge ignore such times.
 
 // Age returns the time since the oldest lineage in h began, or 0 if that is unknown.
-func (h *Lineage) Age(now int64) time.Duration {
-	if h.Begun == 0 {
+func (l *Lineage) Age(now int64) time.Duration {
+	if l.Begun == 0 {
 		return 0
 	}
-	return time.Duration(max(now-h.Begun, 0))
+	return time.Duration(max(now-l.Begun, 0))
 }
 
 // OlderThan reports whether the lineage has aged more than a copy with that [Lineage.Age].
-func (h *Lineage) OlderThan(age time.Duration, now int64) bool {
-	return age > 0 && h.Age(now)-age > clockError
+func (l *Lineage) OlderThan(age time.Duration, now int64) bool {
+	return age > 0 && l.Age(now)-age > clockError
 }
 
 // CorrectClocks prepares a lineage and a sealed one for a merge, and reports whether it has revised the first.
-func (h *Lineage) CorrectClocks(t *shard.Table, other *Lineage, now int64, changed func(fingerprint uint64)) (revised bool) {
-	if other.isMisdatedFor(h) {
+func (l *Lineage) CorrectClocks(t *shard.Table, other *Lineage, now int64, changed func(fingerprint uint64)) (revised bool) {
+	if other.isMisdatedFor(l) {
 		other.Expose()
 	}
-	if h.isMisdatedFor(other) {
-		if revised = h.Expose(); revised {
-			h.Revise()
+	if l.isMisdatedFor(other) {
+		if revised = l.Expose(); revised {
+			l.Revise()
 		}
 	}
-	lead := other.Begun - h.Begun
+	lead := other.Begun - l.Begun
 	switch {
-	case other.Begun == 0 || h.oldest() != other.oldest():
+	case other.Begun == 0 || l.oldest() != other.oldest():
 	case lead < -int64(clockError):
-		other.Parts, other.Begun = revive(other.Parts, h.Parts, -lead, now), h.Begun
-	case other.Saved > h.Head.begunAt()+int64(clockError):
+		other.Parts, other.Begun = revive(other.Parts, l.Parts, -lead, now), l.Begun
+	case other.Saved > l.Head.begunAt()+int64(clockError):
 		// The copy cannot have been current after this lineage began, so it is its clock that is behind.
 	case lead > int64(clockError):
-		revised = h.reviveTable(t, other, lead, now, changed) || revised
+		revised = l.reviveTable(t, other, lead, now, changed) || revised
 	}
 	return revised
 }
 
 // reviveTable gives the table back the words that it has lost by ageing more than the other copy. by is the difference in age.
-func (h *Lineage) reviveTable(t *shard.Table, other *Lineage, by, now int64, changed func(fingerprint uint64)) (revised bool) {
-	h.Prune(t, now)
-	aged := h.Seal(t, nil, now).Parts
+func (l *Lineage) reviveTable(t *shard.Table, other *Lineage, by, now int64, changed func(fingerprint uint64)) (revised bool) {
+	l.Prune(t, now)
+	aged := l.Seal(t, nil, now).Parts
 	frozen := len(aged) - 1
 	shared := slices.DeleteFunc(slices.Clone(other.Parts), func(p Part) bool { return indexOf(aged[:frozen], p) < 0 })
 	if len(shared) == 0 {
@@ -78,9 +78,9 @@ func (h *Lineage) reviveTable(t *shard.Table, other *Lineage, by, now int64, cha
 		m.set(fingerprint, w)
 	}
 	if revised { // else a repeated offer would keep the replica behind for ever
-		h.Parts = parts[:frozen]
-		h.Journal.trackTable(t, now) // these units are no new takes
-		h.Revise()
+		l.Parts = parts[:frozen]
+		l.Journal.trackTable(t, now) // these units are no new takes
+		l.Revise()
 	}
 	return revised
 }
@@ -154,46 +154,46 @@ const exposed = 1
 
 // Expose notes that counts without a lineage may include all present shares, whatever their IDs say. It reports
 // whether that has changed the lineage, which its writer must then revise.
-func (h *Lineage) Expose() bool {
+func (l *Lineage) Expose() bool {
 	hidden := func(p Part) bool { return p.Horizon == 0 }
-	allExposed := h.Folded.Horizon != 0 && !slices.ContainsFunc(h.Parts, hidden)
-	if !h.Known() || allExposed {
+	allExposed := l.Folded.Horizon != 0 && !slices.ContainsFunc(l.Parts, hidden)
+	if !l.Known() || allExposed {
 		return false
 	}
-	h.Folded.Horizon = max(h.Folded.Horizon, exposed)
-	h.Parts = slices.Clone(h.Parts)
-	for i := range h.Parts {
-		h.Parts[i].Horizon = max(h.Parts[i].Horizon, exposed)
+	l.Folded.Horizon = max(l.Folded.Horizon, exposed)
+	l.Parts = slices.Clone(l.Parts)
+	for i := range l.Parts {
+		l.Parts[i].Horizon = max(l.Parts[i].Horizon, exposed)
 	}
 	return true
 }
 
 // isMisdatedFor reports whether a lineage lies beyond the other's horizon by its ID, but cannot have begun so late.
-func (h *Lineage) isMisdatedFor(other *Lineage) bool {
+func (l *Lineage) isMisdatedFor(other *Lineage) bool {
 	horizon := other.origin().Horizon
-	if horizon <= exposed || h.Begun == 0 {
+	if horizon <= exposed || l.Begun == 0 {
 		return false
 	}
-	if h.Saved != 0 && seconds(h.Saved) <= horizon && h.Head.begun() > horizon {
+	if l.Saved != 0 && seconds(l.Saved) <= horizon && l.Head.begun() > horizon {
 		return true
 	}
-	unrelated := !other.Covers(Version{ID: h.oldest()})
-	return unrelated && h.Begun <= other.Begun && Version{ID: h.oldest()}.begun() > horizon
+	unrelated := !other.Covers(Version{ID: l.oldest()})
+	return unrelated && l.Begun <= other.Begun && Version{ID: l.oldest()}.begun() > horizon
 }
 
 // origin returns the origin of all shares but the head's.
-func (h *Lineage) origin() Origin {
-	all := h.Folded
-	for _, p := range h.Parts {
+func (l *Lineage) origin() Origin {
+	all := l.Folded
+	for _, p := range l.Parts {
 		all = all.join(p.Origin)
 	}
 	return all
 }
 
 // oldest returns the ID of the oldest lineage that h lists.
-func (h *Lineage) oldest() uint64 {
-	id := h.Head.ID
-	for _, v := range h.origin().Versions {
+func (l *Lineage) oldest() uint64 {
+	id := l.Head.ID
+	for _, v := range l.origin().Versions {
 		id = min(id, v.ID)
 	}
 	return id

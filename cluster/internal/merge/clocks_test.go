@@ -10,14 +10,14 @@ import (
 
 // load returns the copy as a node has it after loading its disk with a clock that is ahead.
 func (r *tableCopy) load(ahead int64) *tableCopy {
-	saved := Record{Revises: true, Lineage: r.Lineage, Words: r.Seal(r.table, nil, *r.now).Parts[len(r.Parts)].Words}
-	records, err := DecodeRecords(saved.Append(nil), -ahead)
+	saved := Delta{Revises: true, Lineage: r.Lineage, Words: r.Seal(r.table, nil, *r.now).Parts[len(r.Parts)].Words}
+	deltas, err := DecodeDeltas(saved.Append(nil), -ahead)
 	if err != nil {
 		panic(err)
 	}
 	loaded := r.clone()
-	loaded.Lineage = records[0].Lineage
-	for _, w := range records[0].Words {
+	loaded.Lineage = deltas[0].Lineage
+	for _, w := range deltas[0].Words {
 		loaded.table.Set(w.Fingerprint, w.Word, *r.now)
 	}
 	return loaded

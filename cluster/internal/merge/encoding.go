@@ -24,15 +24,15 @@ import (
 var ErrInvalid = errors.New("invalid history")
 
 // Append appends the encoding of the lineage. now is a reading of the clock that its instants refer to.
-func (h *Lineage) Append(b []byte, now int64) []byte {
-	b = reserve(b, h.Words())
-	b = appendNumbers(appendVersion(appendNumbers(b, now), h.Head), int64(h.Revised), h.Begun, h.Saved)
-	b = appendNumbers(b, h.Loss.At, h.Loss.Since, h.Loss.Until)
+func (l *Lineage) Append(b []byte, now int64) []byte {
+	b = reserve(b, l.Words())
+	b = appendNumbers(appendVersion(appendNumbers(b, now), l.Head), int64(l.Revised), l.Begun, l.Saved)
+	b = appendNumbers(b, l.Loss.At, l.Loss.Since, l.Loss.Until)
 	b = appendNumbers(b, 0) // presumed units
-	b = appendMap(b, h.Loss.Resets, appendVersion)
-	b = appendErasures(b, h.erasures, h.Journal.pieces())
-	b = appendNumbers(h.Folded.append(b), int64(len(h.Parts)))
-	for _, p := range h.Parts {
+	b = appendMap(b, l.Loss.Resets, appendVersion)
+	b = appendErasures(b, l.erasures, l.Journal.pieces())
+	b = appendNumbers(l.Folded.append(b), int64(len(l.Parts)))
+	for _, p := range l.Parts {
 		b = appendWords(p.append(b), p.Words)
 	}
 	return b
@@ -112,8 +112,8 @@ func Decode(b []byte, now int64) (Lineage, error) {
 	d := decoder{rest: b}
 	clock := decoder{rest: b}
 	d.shift = now - int64(clock.number())
-	h := d.lineage()
-	return h, d.done()
+	l := d.lineage()
+	return l, d.done()
 }
 
 // DecodeMembers decodes the result of [AppendMembers], and returns the bytes after it.
@@ -198,23 +198,23 @@ func byFingerprint[V any](d *decoder, value func() V) (m map[uint64]V) {
 
 func (d *decoder) units() int64 { return int64(min(d.number(), leaky.MaxTallyUnits)) }
 
-func (d *decoder) lineage() (h Lineage) {
+func (d *decoder) lineage() (l Lineage) {
 	d.number() // the clock
-	h.Head, h.Revised, h.Begun, h.Saved = d.version(), d.number(), d.instant(), d.instant()
-	h.Loss = Loss{At: d.instant(), Since: d.instant(), Until: d.instant()}
+	l.Head, l.Revised, l.Begun, l.Saved = d.version(), d.number(), d.instant(), d.instant()
+	l.Loss = Loss{At: d.instant(), Since: d.instant(), Until: d.instant()}
 	old := oldTables{presumed: byFingerprint(d, d.units)}
-	h.Loss.Resets = byFingerprint(d, d.version)
-	old.erasures, h.Journal = d.erasures()
-	h.Folded = d.origin()
-	h.Parts = list(d, 13, func() Part {
+	l.Loss.Resets = byFingerprint(d, d.version)
+	old.erasures, l.Journal = d.erasures()
+	l.Folded = d.origin()
+	l.Parts = list(d, 13, func() Part {
 		p := Part{d.origin(), d.words()}
 		if len(p.Versions) == 0 {
 			d.fail()
 		}
 		return p
 	})
-	h.adoptOldTables(old)
-	return h
+	l.adoptOldTables(old)
+	return l
 }
 
 func (d *decoder) erasures() (map[uint64]erasure, Journal) {

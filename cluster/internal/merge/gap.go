@@ -5,10 +5,10 @@ package merge
 //
 // The copy gets the words of the record, but stays at the version of h. So any copy that has seen the gap overrules it.
 // The words may include units of lineages that h does not list, which must not count again.
-func (r *Record) FollowGap(h Lineage, saved int64) {
-	if h.Known() {
-		h.Adopt(saved)
+func (d *Delta) FollowGap(before Lineage, saved int64) {
+	if before.Known() {
+		before.Adopt(saved)
 	}
-	r.Revises = true
-	r.Lineage = h
+	d.Revises = true
+	d.Lineage = before
 }

@@ -27,20 +27,20 @@ import (
 // Journal has the recent changes of counters with their times, so that a merge can put those of separate lineages
 // in order. It always takes corrections that find too few units. While it is open, it takes all other changes too.
 //
-// It may lack any change: [account.catchUp] finds the difference to the table, and times it in the customer's favor.
+// It may lack any change: [counterLog.catchUp] finds the difference to the table, and times it in the customer's favor.
 type Journal struct {
 	Since   int64    // Since is when the head's lineage began, on the deciding clock. It is 0 if that is unknown.
 	Until   int64    // Until is when the journal closes at the latest. It is 0 if the journal is closed.
 	Members []uint32 // Members has the name hashes of the nodes for whose return the journal stays open.
 
-	accounts map[uint64]*account // accounts has the log of each counter, by the counter's fingerprint.
+	logs map[uint64]*counterLog // logs has the log of each counter, by the counter's fingerprint.
 }
 
 // These constants bound the accounts of a journal. Less important accounts get a lower bound, which leaves room for the others.
 const (
-	maxAccounts   = 1024 // maxAccounts applies to corrections of counts that last an hour or more.
-	minorAccounts = 256  // minorAccounts applies to takes, and to corrections of other counts.
-	calmAccounts  = 16   // calmAccounts replaces minorAccounts while the journal is closed. Some programs reset a count with every login.
+	maxLogs       = 1024 // maxLogs applies to corrections of counts that last an hour or more.
+	maxMinorLogs  = 256  // maxMinorLogs applies to takes, and to corrections of other counts.
+	maxClosedLogs = 16   // maxClosedLogs replaces maxMinorLogs while the journal is closed. Some programs reset a count with every login.
 )
 
 // IsOpen reports whether the journal takes all changes.
@@ -59,15 +59,15 @@ func (j *Journal) Awaits(members []uint32) bool {
 
 // Entries returns the number of entries.
 func (j *Journal) Entries() (n int) {
-	for _, a := range j.accounts {
-		n += len(a.entries)
+	for _, log := range j.logs {
+		n += len(log.entries)
 	}
 	return n
 }
 
 // Forget drops the accounts that have not changed since that instant.
 func (j *Journal) Forget(since int64) {
-	j.drop(func(a *account) bool { return a.at < since })
+	j.drop(func(log *counterLog) bool { return log.at < since })
 }
 
 // Backdate makes all changes earlier by a time.
@@ -78,34 +78,34 @@ func (j *Journal) Backdate(by time.Duration) {
 		}
 	}
 	backdate(&j.Since)
-	for _, a := range j.accounts {
-		backdate(&a.at)
-		for i := range a.entries {
-			backdate(&a.entries[i].at)
+	for _, log := range j.logs {
+		backdate(&log.at)
+		for i := range log.entries {
+			backdate(&log.entries[i].at)
 		}
 	}
 }
 
-func (j *Journal) drop(unwanted func(*account) bool) {
-	maps.DeleteFunc(j.accounts, func(_ uint64, a *account) bool { return unwanted(a) })
-	if len(j.accounts) == 0 {
-		j.accounts = nil
+func (j *Journal) drop(unwanted func(*counterLog) bool) {
+	maps.DeleteFunc(j.logs, func(_ uint64, log *counterLog) bool { return unwanted(log) })
+	if len(j.logs) == 0 {
+		j.logs = nil
 	}
 }
 
-func (j *Journal) put(a *account) {
-	if j.accounts == nil {
-		j.accounts = make(map[uint64]*account)
+func (j *Journal) put(log *counterLog) {
+	if j.logs == nil {
+		j.logs = make(map[uint64]*counterLog)
 	}
-	j.accounts[a.fingerprint] = a
+	j.logs[log.fingerprint] = log
 }
 
 func (j *Journal) clone() Journal {
 	c := Journal{Since: j.Since, Until: j.Until, Members: j.Members}
-	for _, a := range j.accounts {
-		twin := *a
-		twin.cells = slices.Clone(a.cells)
-		twin.entries = slices.Clone(a.entries)
+	for _, log := range j.logs {
+		twin := *log
+		twin.cells = slices.Clone(log.cells)
+		twin.entries = slices.Clone(log.entries)
 		c.put(&twin)
 	}
 	return c
@@ -113,46 +113,46 @@ func (j *Journal) clone() Journal {
 
 // trackTable notes what the table has after a merge.
 func (j *Journal) trackTable(t *shard.Table, now int64) {
-	for _, a := range j.accounts {
-		for i, c := range a.cells {
-			a.cells[i].units = a.count(t, c.number, now)
+	for _, log := range j.logs {
+		for i, c := range log.cells {
+			log.cells[i].units = log.count(t, c.number, now)
 		}
 	}
 }
 
 // CloseJournal closes the journal, and forgets all corrections.
-func (h *Lineage) CloseJournal() {
-	h.Journal, h.erasures = Journal{}, nil
-	if !h.Lost() {
-		h.Loss = Loss{}
+func (l *Lineage) CloseJournal() {
+	l.Journal, l.erasures = Journal{}, nil
+	if !l.Lost() {
+		l.Loss = Loss{}
 	}
 }
 
-// Change is the state of a counter just before an action. [Before] returns it.
-type Change struct {
+// CounterState is the state of a counter just before an action. [Before] returns it.
+type CounterState struct {
 	counter
-	present int          // present is the number of the cell that a take would change.
-	units   [reach]int64 // units has the units of each cell, by the cell's age. Index 0 is the present cell.
-	lapsed  bool         // lapsed is true if the table still has the count of a span that has ended.
-	until   int64        // until is when units that are taken now will have returned, on the deciding clock.
-	lasting bool         // lasting is true if the window is an hour or more. Its corrections then get more room in the journal.
+	present int                 // present is the number of the cell that a take would change.
+	units   [maxLiveCells]int64 // units has the units of each cell, by the cell's age. Index 0 is the present cell.
+	lapsed  bool                // lapsed is true if the table still has the count of a span that has ended.
+	until   int64               // until is when units that are taken now will have returned, on the deciding clock.
+	lasting bool                // lasting is true if the window is an hour or more. Its corrections then get more room in the journal.
 }
 
 // Before reads the counter of a check whose kind counts. Apply the action then, and pass the result to [Journal.Note].
 // Nothing else may change that counter meanwhile.
-func Before(t *shard.Table, check *leaky.Check, now int64) Change {
-	c := Change{counter: counterOf(check), lasting: check.Rule.Window() >= time.Hour}
+func Before(t *shard.Table, check *leaky.Check, now int64) CounterState {
+	c := CounterState{counter: counterOf(check), lasting: check.Rule.Window() >= time.Hour}
 	c.present = c.presentCell(t, check, now)
 	c.until = now + int64(c.life(check))
 	c.lapsed = c.hasLapsed(t, now)
-	for age := range c.reach() {
+	for age := range c.liveCells() {
 		c.units[age] = c.count(t, older(c.present, age), now)
 	}
 	return c
 }
 
 // Units returns what the counter had before the action.
-func (c *Change) Units() (units int64) {
+func (c *CounterState) Units() (units int64) {
 	for _, n := range c.units {
 		units += n
 	}
@@ -160,7 +160,7 @@ func (c *Change) Units() (units int64) {
 }
 
 // Overdraws reports whether the action may concern more units than the counter had.
-func (c *Change) Overdraws(action leaky.Action, cost int64) bool {
+func (c *CounterState) Overdraws(action leaky.Action, cost int64) bool {
 	if action == leaky.Refund {
 		return cost > c.Units()
 	}
@@ -168,7 +168,7 @@ func (c *Change) Overdraws(action leaky.Action, cost int64) bool {
 }
 
 // Note enters an action in the journal as that version, and reports whether it did.
-func (j *Journal) Note(v Version, t *shard.Table, c *Change, action leaky.Action, cost, now int64) bool {
+func (j *Journal) Note(v Version, t *shard.Table, c *CounterState, action leaky.Action, cost, now int64) bool {
 	gained := c.count(t, c.present, now) - c.units[0]
 	refunds := action == leaky.Refund && cost > 0
 	corrects := refunds || action == leaky.Reset
@@ -176,16 +176,16 @@ func (j *Journal) Note(v Version, t *shard.Table, c *Change, action leaky.Action
 		return false
 	}
 	empties := refunds && cost == c.Units()
-	a := j.accountFor(c, corrects && !empties)
-	if a == nil {
+	log := j.logFor(c, corrects && !empties)
+	if log == nil {
 		return false
 	}
-	if full := len(a.entries) >= maxEntries; full && action != leaky.Reset {
+	if full := len(log.entries) >= maxEntries; full && action != leaky.Reset {
 		return false
 	}
-	a.layout = c.layout
-	a.catchUp(v, c.lapsed, now, c.had)
-	a.until = max(a.until, c.until)
+	log.layout = c.layout
+	log.catchUp(v, c.lapsed, now, c.unitsIn)
+	log.until = max(log.until, c.until)
 	e := entry{Version: v, at: now, cell: c.present, applied: gained}
 	switch action {
 	case leaky.Reset:
@@ -195,19 +195,19 @@ func (j *Journal) Note(v Version, t *shard.Table, c *Change, action leaky.Action
 	default:
 		e.kind, e.units = taken, gained
 	}
-	a.add(e)
-	a.track(c.present, c.units[0]+gained)
-	for age := 1; age < c.reach() && corrects; age++ {
+	log.add(e)
+	log.track(c.present, c.units[0]+gained)
+	for age := 1; age < c.liveCells() && corrects; age++ {
 		cell := older(c.present, age)
 		if left := c.count(t, cell, now); left != c.units[age] {
-			a.add(entry{Version: v, at: now, cell: cell, kind: removed, applied: left - c.units[age]})
-			a.track(cell, left)
+			log.add(entry{Version: v, at: now, cell: cell, kind: removed, applied: left - c.units[age]})
+			log.track(cell, left)
 		}
 	}
-	a.dropReturned(c.present)
-	a.shorten(v.ID, len(j.accounts))
-	if empties && a.cancelsOut(v.ID) && j.isFlooded(v.ID) {
-		delete(j.accounts, a.fingerprint)
+	log.dropReturned(c.present)
+	log.shorten(v.ID, len(j.logs))
+	if empties && log.cancelsOut(v.ID) && j.isFlooded(v.ID) {
+		delete(j.logs, log.fingerprint)
 	}
 	return true
 }
@@ -216,46 +216,46 @@ func (j *Journal) Note(v Version, t *shard.Table, c *Change, action leaky.Action
 // other side's take.
 func (j *Journal) isFlooded(head uint64) bool {
 	n := 0
-	for _, a := range j.accounts {
-		if a.cancelsOut(head) {
+	for _, log := range j.logs {
+		if log.cancelsOut(head) {
 			n++
 		}
 	}
-	return n > calmAccounts
+	return n > maxClosedLogs
 }
 
 // Ignore tells the journal that the counter has changed since its last entry only by units of other lineages. catchUp then does
 // not enter the difference.
-func (j *Journal) Ignore(c *Change) {
-	if a := j.accounts[c.fingerprint]; a != nil {
-		a.cells = nil
+func (j *Journal) Ignore(c *CounterState) {
+	if log := j.logs[c.fingerprint]; log != nil {
+		log.cells = nil
 	}
 }
 
-// had returns the units that a cell had, and false if it is out of reach.
-func (c *Change) had(cell int) (units int64, ok bool) {
-	if age := ageOf(cell, c.present); age < c.reach() {
+// unitsIn returns the units that a cell had, and false if it is out of reach.
+func (c *CounterState) unitsIn(cell int) (units int64, ok bool) {
+	if age := ageOf(cell, c.present); age < c.liveCells() {
 		return c.units[age], true
 	}
 	return 0, false
 }
 
-// accountFor returns the account of a counter. It opens one if there is room, and else returns nil.
-func (j *Journal) accountFor(c *Change, corrects bool) *account {
-	if a := j.accounts[c.fingerprint]; a != nil {
-		return a
+// logFor returns the account of a counter. It opens one if there is room, and else returns nil.
+func (j *Journal) logFor(c *CounterState, corrects bool) *counterLog {
+	if log := j.logs[c.fingerprint]; log != nil {
+		return log
 	}
-	room := minorAccounts
+	limit := maxMinorLogs
 	switch {
 	case corrects && c.lasting:
-		room = maxAccounts
+		limit = maxLogs
 	case !j.IsOpen():
-		room = calmAccounts
+		limit = maxClosedLogs
 	}
-	if len(j.accounts) >= room {
+	if len(j.logs) >= limit {
 		return nil
 	}
-	a := &account{counter: c.counter}
-	j.put(a)
-	return a
+	log := &counterLog{counter: c.counter}
+	j.put(log)
+	return log
 }

@@ -20,7 +20,7 @@ const pieceSize = 16
 
 // pieces returns the erasures that carry the journal.
 func (j *Journal) pieces() (pieces []erasure) {
-	if !j.IsOpen() && len(j.accounts) == 0 && j.Since == 0 {
+	if !j.IsOpen() && len(j.logs) == 0 && j.Since == 0 {
 		return nil
 	}
 	b := j.append(nil)
@@ -34,15 +34,15 @@ func (j *Journal) pieces() (pieces []erasure) {
 
 func (j *Journal) append(b []byte) []byte {
 	b = AppendMembers(appendNumbers(b, j.Since, j.Until), j.Members)
-	b = appendNumbers(b, int64(len(j.accounts)))
-	for _, fingerprint := range slices.Sorted(maps.Keys(j.accounts)) {
-		a := j.accounts[fingerprint]
-		b = appendNumbers(binary.BigEndian.AppendUint64(b, fingerprint), int64(a.layout), a.at, a.until, int64(len(a.cells)))
-		for _, c := range a.cells {
+	b = appendNumbers(b, int64(len(j.logs)))
+	for _, fingerprint := range slices.Sorted(maps.Keys(j.logs)) {
+		log := j.logs[fingerprint]
+		b = appendNumbers(binary.BigEndian.AppendUint64(b, fingerprint), int64(log.layout), log.at, log.until, int64(len(log.cells)))
+		for _, c := range log.cells {
 			b = appendNumbers(b, int64(c.number), c.units)
 		}
-		b = appendNumbers(b, int64(len(a.entries)))
-		for _, e := range a.entries {
+		b = appendNumbers(b, int64(len(log.entries)))
+		for _, e := range log.entries {
 			b = appendNumbers(appendVersion(b, e.Version), e.at, int64(e.kind), int64(e.cell), e.units)
 			b = binary.AppendVarint(b, e.applied)
 		}
@@ -63,8 +63,8 @@ func (d *decoder) journal(pieces []erasure) (j Journal) {
 	j.Since = inner.instant()
 	j.Until = inner.instant()
 	j.Members = inner.members()
-	for _, a := range list(&inner, 13, inner.account) {
-		j.put(a)
+	for _, log := range list(&inner, 13, inner.counterLog) {
+		j.put(log)
 	}
 	if inner.err != nil { // a later release may append more
 		d.fail()
@@ -72,20 +72,20 @@ func (d *decoder) journal(pieces []erasure) (j Journal) {
 	return j
 }
 
-func (d *decoder) account() *account {
-	a := &account{counter: counter{d.wide(), layout(d.below(int(manyCells) + 1))}, at: d.instant(), until: d.instant()}
+func (d *decoder) counterLog() *counterLog {
+	log := &counterLog{counter: counter{d.wide(), layout(d.below(int(manyCells) + 1))}, at: d.instant(), until: d.instant()}
 	cells := 1
-	if a.layout == manyCells {
+	if log.layout == manyCells {
 		cells = leaky.CellNumbers
 	}
-	a.cells = list(d, 2, func() cell { return cell{d.below(cells), d.units()} })
-	a.entries = list(d, 14, func() entry {
+	log.cells = list(d, 2, func() cell { return cell{d.below(cells), d.units()} })
+	log.entries = list(d, 14, func() entry {
 		return entry{
 			Version: d.version(), at: d.instant(), kind: entryKind(d.below(int(entryKinds))), cell: d.below(cells),
 			units: d.units(), applied: d.difference(),
 		}
 	})
-	return a
+	return log
 }
 
 // below reads a number that must be less than the bound.

@@ -83,7 +83,7 @@ func TestChangesWithoutAnEntryFavorTheCustomer(t *testing.T) {
 	same(t, "takes of a history that began later", b.merge(later.add(7)).count(), 37)
 }
 
-func TestLongAccountKeepsItsSum(t *testing.T) {
+func TestLongCounterLogKeepsItsSum(t *testing.T) {
 	a := open(new(t0))
 	b := a.clone().fork()
 	for range 200 {
@@ -135,7 +135,7 @@ func TestRefundedStrangersLeaveRoomForRefundsOfRealCounts(t *testing.T) {
 					survivor.doIn(100+2*i, leaky.Refund, kind, 3)
 				}
 			}
-			same(t, fmt.Sprint("accounts of ", kind), len(survivor.Journal.accounts), want)
+			same(t, fmt.Sprint("accounts of ", kind), len(survivor.Journal.logs), want)
 			survivor.do(leaky.Refund, kind, 499)
 			same(t, fmt.Sprint("the count of ", kind), survivor.merge(dead).used(kind), 101)
 		}

@@ -191,11 +191,11 @@ func TestAnyOrderOfForksAndMergesGivesTheSum(t *testing.T) {
 	})
 }
 
-func sample(shift int64) Record {
+func sample(shift int64) Delta {
 	words := []Word{{1, signed(5, month+shift)}, {2, signed(-5, month+shift)}, {3, leaky.Word(t0 + shift + 7)}}
-	return Record{Partition: 1020, Replaces: true, Revises: true, Words: append(words, Word{4, 0}), Lineage: Lineage{
+	return Delta{Partition: 1020, Replaces: true, Revises: true, Words: append(words, Word{4, 0}), Lineage: Lineage{
 		Head: Version{math.MaxUint64, 9}, Revised: 8, Begun: t0 + shift,
-		Journal: Journal{t0 + shift, month + shift, []uint32{4}, map[uint64]*account{1: {
+		Journal: Journal{t0 + shift, month + shift, []uint32{4}, map[uint64]*counterLog{1: {
 			counter{1, manyCells}, []entry{{Version{2, 3}, t0 + shift, 499, -100, 998, refunded}}, []cell{{998, 7}}, t0 + shift, month + shift,
 		}}},
 		erasures: map[uint64]erasure{2: {Version{2, 3}, 400}},
@@ -205,28 +205,28 @@ func sample(shift int64) Record {
 	}}
 }
 
-func TestRecordsMoveToAnotherClock(t *testing.T) {
-	first, second := sample(0), Record{Partition: 7, Lineage: Lineage{Head: Version{Number: 3}}}
+func TestDeltasMoveToAnotherClock(t *testing.T) {
+	first, second := sample(0), Delta{Partition: 7, Lineage: Lineage{Head: Version{Number: 3}}}
 	encoded := first.Append(nil)
-	got, err := DecodeRecords(second.Append(encoded), -hour)
-	if want := []Record{sample(-hour), second}; err != nil || !reflect.DeepEqual(got, want) {
+	got, err := DecodeDeltas(second.Append(encoded), -hour)
+	if want := []Delta{sample(-hour), second}; err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v, want %+v", got, err, want)
 	}
 	for size := 1; size < len(encoded); size++ {
-		_, err := DecodeRecords(encoded[:size], 0)
+		_, err := DecodeDeltas(encoded[:size], 0)
 		same(t, fmt.Sprint("the first ", size, " bytes"), err, ErrInvalid)
 	}
 }
 
 // Whatever decodes must survive another encoding, and a merge.
-func FuzzDecodeRecords(f *testing.F) {
+func FuzzDecodeDeltas(f *testing.F) {
 	seed := sample(0)
 	f.Add(seed.Append(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		records, _ := DecodeRecords(b, 0)
-		for _, r := range records {
-			again, err := DecodeRecords(r.Append(nil), 0)
-			if err != nil || !reflect.DeepEqual(again, []Record{r}) {
+		deltas, _ := DecodeDeltas(b, 0)
+		for _, r := range deltas {
+			again, err := DecodeDeltas(r.Append(nil), 0)
+			if err != nil || !reflect.DeepEqual(again, []Delta{r}) {
 				t.Fatalf("%+v becomes %+v, %v", r, again, err)
 			}
 			if a := open(new(t0)).add(1); len(r.Lineage.Parts) > 0 {

@@ -19,27 +19,27 @@ type Loss struct {
 const (
 	// maxResets bounds Resets.
 	maxResets = 1024
-	// lately is how much older than a loss a copy may be, and still end it. A disk notes the time every
+	// maxCopyAge is how much older than a loss a copy may be, and still end it. A disk notes the time every
 	// 30 seconds.
-	lately = 2 * time.Minute
+	maxCopyAge = 2 * time.Minute
 )
 
 // Lost reports whether the partition lacks counts, and no operator has dismissed that.
-func (h *Lineage) Lost() bool { return h.Loss.Until > h.Loss.At }
+func (l *Lineage) Lost() bool { return l.Loss.Until > l.Loss.At }
 
 // ResetLost notes the reset of a count whose units may be lost, and reports whether it did. counts says that the count is a
 // counter. Other kinds are noted only until an eighth of maxResets is used, which leaves the rest to counters.
-func (h *Lineage) ResetLost(fingerprint uint64, counts bool) bool {
-	room := maxResets / 8
+func (l *Lineage) ResetLost(fingerprint uint64, counts bool) bool {
+	limit := maxResets / 8
 	if counts {
-		room = maxResets
+		limit = maxResets
 	}
-	_, known := h.Loss.Resets[fingerprint]
-	if known || h.Loss.At == 0 || len(h.Loss.Resets) >= room {
+	_, known := l.Loss.Resets[fingerprint]
+	if known || l.Loss.At == 0 || len(l.Loss.Resets) >= limit {
 		return false
 	}
-	h.Head.Number++
-	h.Loss.Resets = union(h.Loss.Resets, map[uint64]Version{fingerprint: h.Head})
+	l.Head.Number++
+	l.Loss.Resets = union(l.Loss.Resets, map[uint64]Version{fingerprint: l.Head})
 	return true
 }
 
@@ -52,36 +52,36 @@ func union[V any](a, b map[uint64]V) map[uint64]V {
 }
 
 // Dismiss ends the loss. Corrections still apply if the counts return.
-func (h *Lineage) Dismiss() {
-	h.Journal.Open(nil, h.Loss.Until)
-	h.Loss.Until = h.Loss.At
-	h.Revise()
+func (l *Lineage) Dismiss() {
+	l.Journal.Open(nil, l.Loss.Until)
+	l.Loss.Until = l.Loss.At
+	l.Revise()
 }
 
 // predates reports whether h has counts from before the loss l. h itself may have an earlier loss.
-func (h *Lineage) predates(l *Loss) bool {
-	earlier := !h.Lost() || h.Loss.At < l.Since-int64(time.Second) // clocks shift the same loss a little
-	return l.At != 0 && earlier && h.Begun != 0 && h.Begun <= l.At
+func (l *Lineage) predates(loss *Loss) bool {
+	earlier := !l.Lost() || l.Loss.At < loss.Since-int64(time.Second) // clocks shift the same loss a little
+	return loss.At != 0 && earlier && l.Begun != 0 && l.Begun <= loss.At
 }
 
 // resetsOf returns the resets that have yet to apply to the counts of the other lineage.
-func (h *Lineage) resetsOf(other *Lineage) map[uint64]Version {
-	if !other.predates(&h.Loss) {
+func (l *Lineage) resetsOf(other *Lineage) map[uint64]Version {
+	if !other.predates(&l.Loss) {
 		return nil
 	}
-	resets := maps.Clone(h.Loss.Resets)
+	resets := maps.Clone(l.Loss.Resets)
 	maps.DeleteFunc(resets, func(_ uint64, v Version) bool { return other.Covers(v) })
 	return resets
 }
 
 // lossAfter returns what remains of h's loss after a merge with the other lineage.
-func (h *Lineage) lossAfter(other *Lineage) Loss {
-	l := h.Loss
-	upToDate := other.Saved == 0 || other.Saved >= l.Since-int64(lately)
-	if other.predates(&l) && upToDate {
+func (l *Lineage) lossAfter(other *Lineage) Loss {
+	loss := l.Loss
+	upToDate := other.Saved == 0 || other.Saved >= loss.Since-int64(maxCopyAge)
+	if other.predates(&loss) && upToDate {
 		return Loss{}
 	}
-	return l
+	return loss
 }
 
 // mergeLoss returns the loss of the merged lineage.

@@ -18,60 +18,60 @@ type oldTables struct {
 }
 
 // adoptOldTables keeps what a decoded lineage does not have in its journal.
-func (h *Lineage) adoptOldTables(old oldTables) {
-	h.Parts = h.partsWith(old.presumed)
+func (l *Lineage) adoptOldTables(old oldTables) {
+	l.Parts = l.partsWith(old.presumed)
 	for fingerprint, units := range old.presumed {
-		if h.Journal.accounts[fingerprint] == nil {
-			refund := entry{Version: Version{h.Head.ID, h.Revised}, kind: refunded, units: units}
-			h.Journal.put(&account{counter: counter{fingerprint: fingerprint}, entries: []entry{refund}, until: h.Loss.Until})
-			h.Journal.Open(nil, h.Loss.Until)
+		if l.Journal.logs[fingerprint] == nil {
+			refund := entry{Version: Version{l.Head.ID, l.Revised}, kind: refunded, units: units}
+			l.Journal.put(&counterLog{counter: counter{fingerprint: fingerprint}, entries: []entry{refund}, until: l.Loss.Until})
+			l.Journal.Open(nil, l.Loss.Until)
 		}
 	}
 	for fingerprint, e := range old.erasures {
-		if !h.Journal.accounts[fingerprint].hasReset() {
-			if h.erasures == nil {
-				h.erasures = make(map[uint64]erasure)
+		if !l.Journal.logs[fingerprint].hasReset() {
+			if l.erasures == nil {
+				l.erasures = make(map[uint64]erasure)
 			}
-			h.erasures[fingerprint] = e
+			l.erasures[fingerprint] = e
 		}
 	}
 }
 
 // partsWith returns the parts. If the lineage is sealed, it adds the presumed units to the head's share, from which
 // the writer has subtracted them.
-func (h *Lineage) partsWith(units map[uint64]int64) []Part {
-	last := len(h.Parts) - 1
-	if len(units) == 0 || last < 0 || !slices.Contains(h.Parts[last].Versions, h.Head) {
-		return h.Parts
+func (l *Lineage) partsWith(units map[uint64]int64) []Part {
+	last := len(l.Parts) - 1
+	if len(units) == 0 || last < 0 || !slices.Contains(l.Parts[last].Versions, l.Head) {
+		return l.Parts
 	}
-	shares := sum(h.Parts[last:])
+	shares := sum(l.Parts[last:])
 	for fingerprint, n := range units {
 		c := shares[fingerprint]
 		if c.expiry == 0 {
-			c.expiry = h.Loss.Until
+			c.expiry = l.Loss.Until
 		}
 		shares[fingerprint] = count{c.units + n, c.expiry}
 	}
-	parts := slices.Clone(h.Parts)
+	parts := slices.Clone(l.Parts)
 	others := slices.DeleteFunc(slices.Clone(parts[last].Words), func(w Word) bool { return isCount(w.Word) })
 	parts[last].Words = append(others, shares.words()...)
 	return parts
 }
 
 // date gives a time to an account that consists of presumed units, which have none.
-func (a *account) date(at int64, count func(cell int) (units int64, ok bool)) {
-	if a.at != 0 || len(a.entries) == 0 {
+func (log *counterLog) date(at int64, count func(cell int) (units int64, ok bool)) {
+	if log.at != 0 || len(log.entries) == 0 {
 		return
 	}
-	a.at = at
-	a.entries[0].at = at
+	log.at = at
+	log.entries[0].at = at
 	if units, ok := count(0); ok {
-		a.track(0, units)
+		log.track(0, units)
 	}
 }
 
-func (a *account) hasReset() bool {
-	return a != nil && len(a.entries) > 0 && a.entries[0].kind == reset
+func (log *counterLog) hasReset() bool {
+	return log != nil && len(log.entries) > 0 && log.entries[0].kind == reset
 }
 
 // applyOldResets applies the resets of counts that are in no journal.
@@ -79,7 +79,7 @@ func (m *merger) applyOldResets(total counts) {
 	for _, sides := range [][2]*side{{&m.ours, &m.theirs}, {&m.theirs, &m.ours}} {
 		own, other := sides[0], sides[1]
 		for fingerprint := range own.resets {
-			if c, counted := total[fingerprint]; counted && !own.lineage.Journal.accounts[fingerprint].hasReset() {
+			if c, counted := total[fingerprint]; counted && !own.lineage.Journal.logs[fingerprint].hasReset() {
 				total[fingerprint] = count{own.counts[fingerprint].units, c.expiry}
 			}
 		}
@@ -93,8 +93,8 @@ func (m *merger) applyOldResets(total counts) {
 
 // erasedApart reports whether this side has a reset of the count that the other one lacks.
 func (s *side) erasedApart(other *side, fingerprint uint64) bool {
-	if a := s.lineage.Journal.accounts[fingerprint]; a.hasReset() {
-		return !other.lineage.Covers(a.entries[0].Version)
+	if log := s.lineage.Journal.logs[fingerprint]; log.hasReset() {
+		return !other.lineage.Covers(log.entries[0].Version)
 	}
 	e, erased := s.lineage.erasures[fingerprint]
 	return erased && !other.lineage.Covers(e.Version)

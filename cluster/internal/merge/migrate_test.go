@@ -8,9 +8,9 @@ import (
 )
 
 // resetsAsErasures returns the erasures, and those that stand for the resets in the journal.
-func (h *Lineage) resetsAsErasures() map[uint64]erasure {
-	erasures := union(h.erasures, nil)
-	for fingerprint, a := range h.Journal.accounts {
+func (l *Lineage) resetsAsErasures() map[uint64]erasure {
+	erasures := union(l.erasures, nil)
+	for fingerprint, a := range l.Journal.logs {
 		if a.hasReset() && a.layout != manyCells {
 			erasures[fingerprint] = erasure{a.entries[0].Version, max(-a.entries[0].applied, 0)}
 		}

@@ -26,14 +26,14 @@ type side struct {
 }
 
 // sideOf returns the side of a sealed lineage in a merge with another.
-func sideOf(h, other *Lineage) side {
-	s := newSide(h.Parts)
-	head := h.Parts[len(h.Parts)-1:]
-	s.lineage = h
-	s.counts = sum(h.Parts)
+func sideOf(l, other *Lineage) side {
+	s := newSide(l.Parts)
+	head := l.Parts[len(l.Parts)-1:]
+	s.lineage = l
+	s.counts = sum(l.Parts)
 	s.instants = instants(head[0])
-	s.resets = h.resetsOf(other)
-	if unmixed := len(head[0].Versions) == 1 && head[0].Horizon == 0; unmixed && h.Journal.Since != 0 {
+	s.resets = l.resetsOf(other)
+	if unmixed := len(head[0].Versions) == 1 && head[0].Horizon == 0; unmixed && l.Journal.Since != 0 {
 		s.sinceFork = sum(head)
 	}
 	return s

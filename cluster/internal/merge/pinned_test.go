@@ -21,7 +21,7 @@ func TestEncodingOfALineageNeverChanges(t *testing.T) {
 		"01", "01 0000000000000010 11", "12", "01 13", "01 0000000000000014 0000000000000015")
 
 	j := Journal{Since: 1, Until: 2, Members: []uint32{3}}
-	j.put(&account{
+	j.put(&counterLog{
 		counter: counter{4, manyCells}, at: 5, until: 6, cells: []cell{{number: 7, units: 8}},
 		entries: []entry{{Version: Version{9, 10}, at: 11, kind: refunded, cell: 12, units: 13, applied: -14}},
 	})

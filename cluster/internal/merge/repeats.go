@@ -18,14 +18,14 @@ func (p Part) reference() Word { return Word{Fingerprint: p.latest().ID} }
 const maxCompared = 1 << 16
 
 // DropRepeats shortens the parts for a disk. The lineage is not fit for a merge until [Lineage.RestoreRepeats].
-func (h *Lineage) DropRepeats(now int64) {
-	if len(h.Parts) < 2 {
+func (l *Lineage) DropRepeats(now int64) {
+	if len(l.Parts) < 2 {
 		return
 	}
-	h.Parts = slices.Clone(h.Parts)
-	previous := h.Parts[0] // as it will be restored, so that shifts do not add up
-	for i := 1; i < len(h.Parts); i++ {
-		p := &h.Parts[i]
+	l.Parts = slices.Clone(l.Parts)
+	previous := l.Parts[0] // as it will be restored, so that shifts do not add up
+	for i := 1; i < len(l.Parts); i++ {
+		p := &l.Parts[i]
 		if max(len(previous.Words), len(p.Words)) > maxCompared {
 			previous = *p
 			continue
@@ -38,10 +38,10 @@ func (h *Lineage) DropRepeats(now int64) {
 }
 
 // RestoreRepeats undoes [Lineage.DropRepeats].
-func (h *Lineage) RestoreRepeats(now int64) {
-	h.Parts = slices.Clone(h.Parts)
-	for i := 1; i < len(h.Parts); i++ {
-		h.Parts[i] = h.Parts[i].restored(h.Parts[i-1], now)
+func (l *Lineage) RestoreRepeats(now int64) {
+	l.Parts = slices.Clone(l.Parts)
+	for i := 1; i < len(l.Parts); i++ {
+		l.Parts[i] = l.Parts[i].restored(l.Parts[i-1], now)
 	}
 }
 

@@ -40,15 +40,15 @@ const sameTime = int64(time.Second)
 
 // replay returns the units of the cells that the entries concern, had one node applied them all in order. Shares that
 // no entry explains come first if they are takes, and just before the next merge if they are refunds.
-func (a *account) replay(shares counts) map[int]int64 {
-	units := a.unexplained(shares)
+func (log *counterLog) replay(shares counts) map[int]int64 {
+	units := log.unexplained(shares)
 	owed := make(map[int]int64)
 	for cell, n := range units {
 		units[cell], owed[cell] = max(n, 0), max(-n, 0)
 	}
 	pay := func(cell int) { units[cell], owed[cell] = max(units[cell]-owed[cell], 0), 0 }
 	var unmet []entry // refunds, with the units that they have not found
-	for _, e := range a.entries {
+	for _, e := range log.entries {
 		switch e.kind {
 		case taken:
 			units[e.cell] += e.units
@@ -61,7 +61,7 @@ func (a *account) replay(shares counts) map[int]int64 {
 				}
 			}
 		case refunded:
-			for age := range a.reach() {
+			for age := range log.liveCells() {
 				cell := older(e.cell, age)
 				back := min(e.units, units[cell])
 				e.units -= back
@@ -69,7 +69,7 @@ func (a *account) replay(shares counts) map[int]int64 {
 			}
 			unmet = append(unmet, e)
 		case reset:
-			for age := range a.reach() {
+			for age := range log.liveCells() {
 				cell := older(e.cell, age)
 				units[cell], owed[cell] = 0, 0
 			}
@@ -86,15 +86,15 @@ func (a *account) replay(shares counts) map[int]int64 {
 }
 
 // unexplained returns the units that no entry has added, for each cell that an entry can change.
-func (a *account) unexplained(shares counts) map[int]int64 {
+func (log *counterLog) unexplained(shares counts) map[int]int64 {
 	units := make(map[int]int64)
-	for _, e := range a.entries {
-		for age := range a.reach() {
+	for _, e := range log.entries {
+		for age := range log.liveCells() {
 			cell := older(e.cell, age)
-			units[cell] = shares[a.word(cell)].units
+			units[cell] = shares[log.word(cell)].units
 		}
 	}
-	for _, e := range a.entries {
+	for _, e := range log.entries {
 		units[e.cell] -= e.applied
 	}
 	return units
@@ -107,42 +107,42 @@ func (m *merger) settle(total counts) Journal {
 	merged := Journal{Since: ours.Since, Until: ours.Until, Members: ours.Members}
 	merged.Open(theirs.Members, theirs.Until)
 	for _, j := range []*Journal{ours, theirs} {
-		for fingerprint, a := range j.accounts {
-			if merged.accounts[fingerprint] == nil && a.until > m.now {
-				merged.put(m.joinAccounts(a.counter, total))
+		for fingerprint, log := range j.logs {
+			if merged.logs[fingerprint] == nil && log.until > m.now {
+				merged.put(m.joinLogs(log.counter, total))
 			}
 		}
 	}
-	for _, fingerprint := range slices.Sorted(maps.Keys(merged.accounts)) { // two accounts can have the same cell
-		a := merged.accounts[fingerprint]
-		m.settleAccount(a, a.replay(total), total)
+	for _, fingerprint := range slices.Sorted(maps.Keys(merged.logs)) { // two accounts can have the same cell
+		log := merged.logs[fingerprint]
+		m.settleLog(log, log.replay(total), total)
 	}
 	for fingerprint, c := range total { // the units that these refunds concern may be in a third copy
-		if c.units < 0 && c.expiry > m.now && len(merged.accounts) < maxAccounts {
-			a := &account{counter: counter{fingerprint: fingerprint}, until: c.expiry}
-			m.settleAccount(a, map[int]int64{0: 0}, total)
-			merged.put(a)
+		if c.units < 0 && c.expiry > m.now && len(merged.logs) < maxLogs {
+			log := &counterLog{counter: counter{fingerprint: fingerprint}, until: c.expiry}
+			m.settleLog(log, map[int]int64{0: 0}, total)
+			merged.put(log)
 		}
 	}
 	return merged
 }
 
-func (m *merger) settleAccount(a *account, result map[int]int64, total counts) {
-	a.at = max(a.at, m.now)
+func (m *merger) settleLog(log *counterLog, result map[int]int64, total counts) {
+	log.at = max(log.at, m.now)
 	for _, cell := range slices.Sorted(maps.Keys(result)) {
-		if units, c := result[cell], total[a.word(cell)]; units != c.units {
-			a.add(entry{Version: m.version, cell: cell, kind: settled, applied: units - c.units})
-			a.track(cell, units)
-			total[a.word(cell)] = count{units, cmp.Or(c.expiry, a.until)}
+		if units, c := result[cell], total[log.word(cell)]; units != c.units {
+			log.add(entry{Version: m.version, cell: cell, kind: settled, applied: units - c.units})
+			log.track(cell, units)
+			total[log.word(cell)] = count{units, cmp.Or(c.expiry, log.until)}
 		}
 	}
-	a.shorten(m.version.ID, 1)
+	log.shorten(m.version.ID, 1)
 }
 
-// joinAccounts returns an account with the entries that belong to the merged shares.
-func (m *merger) joinAccounts(c counter, total counts) *account {
-	joined := &account{counter: c}
-	ours, theirs := m.ours.lineage.Journal.accounts[c.fingerprint], m.theirs.lineage.Journal.accounts[c.fingerprint]
+// joinLogs returns an account with the entries that belong to the merged shares.
+func (m *merger) joinLogs(c counter, total counts) *counterLog {
+	joined := &counterLog{counter: c}
+	ours, theirs := m.ours.lineage.Journal.logs[c.fingerprint], m.theirs.lineage.Journal.logs[c.fingerprint]
 	switch {
 	case theirs == nil:
 		joined.include(ours, ours.usableWith(m.theirs.lineage))
@@ -170,50 +170,50 @@ func (m *merger) joinAccounts(c counter, total counts) *account {
 // usableWith returns a test for the entries that remain after a merge with a lineage that lacks this account. A
 // correction that this lineage has seen must not apply again, because nothing tells which of its takes came later.
 // What such a correction has settled must then stay.
-func (a *account) usableWith(h *Lineage) func(entry) bool {
-	knowsCorrection := slices.ContainsFunc(a.entries, func(e entry) bool {
+func (log *counterLog) usableWith(l *Lineage) func(entry) bool {
+	knowsCorrection := slices.ContainsFunc(log.entries, func(e entry) bool {
 		foundTooFew := e.kind == refunded && e.units > -e.applied
 		overdrew := foundTooFew || e.kind == reset
-		return overdrew && h.Covers(e.Version)
+		return overdrew && l.Covers(e.Version)
 	})
 	if !knowsCorrection {
 		return func(entry) bool { return true }
 	}
-	return func(e entry) bool { return e.kind != settled && !h.Covers(e.Version) }
+	return func(e entry) bool { return e.kind != settled && !l.Covers(e.Version) }
 }
 
 // include adds the wanted entries of another account.
-func (a *account) include(other *account, wanted func(entry) bool) {
-	a.layout = max(a.layout, other.layout) // a merge cannot tell the layout of an account that it opens
-	a.until = max(a.until, other.until)
+func (log *counterLog) include(other *counterLog, wanted func(entry) bool) {
+	log.layout = max(log.layout, other.layout) // a merge cannot tell the layout of an account that it opens
+	log.until = max(log.until, other.until)
 	for _, c := range other.cells {
-		a.track(c.number, 0)
+		log.track(c.number, 0)
 	}
 	for _, e := range other.entries {
 		if wanted(e) {
-			a.entries = append(a.entries, e)
+			log.entries = append(log.entries, e)
 		}
 	}
 }
 
 // includeUnseen adds entries for the changes of a side without an account, as far as the other side lacks them. Their
-// times follow the rule of [account.catchUp].
-func (a *account) includeUnseen(from, other *side, total counts, now int64) {
-	h := from.lineage
-	if other.lineage.Covers(h.Head) {
+// times follow the rule of [counterLog.catchUp].
+func (log *counterLog) includeUnseen(from, other *side, total counts, now int64) {
+	l := from.lineage
+	if other.lineage.Covers(l.Head) {
 		return
 	}
-	for _, c := range a.cells {
-		word := a.word(c.number)
+	for _, c := range log.cells {
+		word := log.word(c.number)
 		unseen := total[word].units - other.counts[word].units
-		e := entry{Version: h.Head, cell: c.number}
+		e := entry{Version: l.Head, cell: c.number}
 		if unseen < 0 {
-			e.kind, e.at, e.units, e.applied = vanished, cmp.Or(h.Saved, now), -unseen, unseen
+			e.kind, e.at, e.units, e.applied = vanished, cmp.Or(l.Saved, now), -unseen, unseen
 		} else if own := min(unseen, from.sinceFork[word].units); own > 0 {
-			e.kind, e.at, e.units, e.applied = taken, h.Journal.Since, own, own
+			e.kind, e.at, e.units, e.applied = taken, l.Journal.Since, own, own
 		} else {
 			continue
 		}
-		a.entries = append(a.entries, e)
+		log.entries = append(log.entries, e)
 	}
 }

@@ -15,8 +15,8 @@ import (
 const backupMember = 0
 
 // Backup returns the sealed lineage for a backup.
-func (h *Lineage) Backup(t *shard.Table, now int64) Lineage {
-	sealed := h.Seal(t, nil, now)
+func (l *Lineage) Backup(t *shard.Table, now int64) Lineage {
+	sealed := l.Seal(t, nil, now)
 	sealed.Saved = now
 	sealed.Parts = slices.Clone(sealed.Parts)
 	sealed.Journal.Until, sealed.Journal.Members = 0, nil // another cluster would await these members in vain
@@ -36,8 +36,8 @@ const (
 )
 
 // Overlap compares a sealed lineage with this one and its table.
-func (h *Lineage) Overlap(t *shard.Table, other *Lineage, now int64) Overlap {
-	ours, theirs := newSide(h.Seal(t, nil, now).Parts), newSide(other.Parts)
+func (l *Lineage) Overlap(t *shard.Table, other *Lineage, now int64) Overlap {
+	ours, theirs := newSide(l.Seal(t, nil, now).Parts), newSide(other.Parts)
 	overlap := Covered
 	for _, g := range groups(ours, theirs) {
 		switch {
@@ -52,7 +52,7 @@ func (h *Lineage) Overlap(t *shard.Table, other *Lineage, now int64) Overlap {
 }
 
 // CountWords returns how many words of a sealed lineage's table are still live, and how many have expired.
-func (h *Lineage) CountWords(now int64) (live, expired int) {
+func (l *Lineage) CountWords(now int64) (live, expired int) {
 	add := func(w leaky.Word) {
 		if leaky.Expired(w, now) {
 			expired++
@@ -60,12 +60,12 @@ func (h *Lineage) CountWords(now int64) (live, expired int) {
 			live++
 		}
 	}
-	for _, c := range sum(h.Parts) {
+	for _, c := range sum(l.Parts) {
 		if c.units > 0 {
 			add(signed(c.units, c.expiry))
 		}
 	}
-	for _, w := range h.Parts[len(h.Parts)-1].Words {
+	for _, w := range l.Parts[len(l.Parts)-1].Words {
 		if !isCount(w.Word) {
 			add(w.Word)
 		}

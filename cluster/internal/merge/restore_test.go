@@ -7,8 +7,8 @@ import (
 
 // backup returns the lineage as a backup file has it.
 func (r *tableCopy) backup() *Lineage {
-	backedUp := Record{Revises: true, Lineage: r.Backup(r.table, *r.now)}
-	decoded, err := DecodeRecords(backedUp.Append(nil), 0)
+	backedUp := Delta{Revises: true, Lineage: r.Backup(r.table, *r.now)}
+	decoded, err := DecodeDeltas(backedUp.Append(nil), 0)
 	if err != nil {
 		panic(err)
 	}

@@ -77,7 +77,7 @@ func (s *Store) PushNotes(ctx context.Context) { s.pushToAll(ctx, s.applyNotes()
 // pushToAll pushes one batch at a time to each peer, so that names do not crowd a narrow link. A peer
 // pulls what it has missed, at the latest in [Store.Gather].
 func (s *Store) pushToAll(ctx context.Context, entries []records.Entry) {
-	if len(entries) == 0 || len(s.heirs()) == 0 {
+	if len(entries) == 0 || len(s.greetedPeers()) == 0 {
 		return
 	}
 	b := s.newBatch(entries)

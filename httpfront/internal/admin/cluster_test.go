@@ -166,7 +166,7 @@ func TestClusterOfMany(t *testing.T) {
 
 func TestClusterWithoutReplicas(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
-		n, _ := w.WithoutBackup(oneBucket)
+		n, _ := w.WithoutReplica(oneBucket)
 		for _, m := range describe(n).Members {
 			same(t, m.Name+" owns something", m.Owned > 0, true)
 			same(t, m.Name+" backs", m.Backed, 0)

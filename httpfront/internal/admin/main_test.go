@@ -28,7 +28,7 @@ const (
 )
 
 var (
-	backedUp       = fronttest.BackedUp
+	backedUp       = fronttest.Replicated
 	callerAndEmail = fronttest.CallerAndEmail
 	member         = fronttest.Member
 	parsed         = fronttest.Parsed

@@ -279,14 +279,14 @@ weir_members{state="joining"} 1
 weir_members{state="leaving"} 1
 `)
 		// Each of the two active members backs up the other.
-		var backup, owner int
+		var replica, owner int
 		const form = "weir_partitions{role=\"backup\"} %d\nweir_partitions{role=\"owner\"} %d\nweir_partitions{role=\"unreplicated\"} 0\n"
-		if _, err := fmt.Sscanf(n.Scrape("weir_partitions"), form, &backup, &owner); err != nil {
+		if _, err := fmt.Sscanf(n.Scrape("weir_partitions"), form, &replica, &owner); err != nil {
 			t.Fatal(err)
 		}
-		same(t, "partitions of two", owner+backup, 1021)
-		if min(owner, backup) < 1021-639 {
-			t.Errorf("owner of %d, backup of %d: beyond the bounded load", owner, backup)
+		same(t, "partitions of two", owner+replica, 1021)
+		if min(owner, replica) < 1021-639 {
+			t.Errorf("owner of %d, backup of %d: beyond the bounded load", owner, replica)
 		}
 		// n1 calls n2, n3 and n4 for their clocks at the start, and again for /v1/cluster. None
 		// of them exists.

@@ -49,7 +49,7 @@ const plainRefused = `{"allowed":false,"reason":"bucket","status":429,"headers":
 	`"body":{"code":"RATE_LIMITED","message":"` + english + `","global":false,"retry_after":5},"effects":[],"degraded":false,` +
 	`"buckets":[{"bucket":"plain","allowed":false,"limit":2,"remaining":0,"retry_after":5,"reset_after":10}]}`
 
-// The metrics show units that the backup does not know yet, and for how long: since the beat
+// The metrics show units that the replica does not know yet, and for how long: since the beat
 // before. The node knows its own number of buckets; that of n2 takes two hops.
 func TestShowsReplicationLag(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
@@ -100,7 +100,7 @@ func TestShowsReplicationLag(t *testing.T) {
 	})
 }
 
-// The backup of a dead owner takes over with its counts. The first answer for each partition is
+// The replica of a dead owner takes over with its counts. The first answer for each partition is
 // degraded.
 func TestShowsFailover(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
@@ -116,8 +116,8 @@ func TestShowsFailover(t *testing.T) {
 			{"and so on", plainRefused, "backup=3 forwarded=2 local=2"},
 		} {
 			same(t, step.name, n1.Decide(plainOf(far, "")), step.answer)
-			var backup, forwarded, local int
-			if _, err := fmt.Sscanf(step.says, "backup=%d forwarded=%d local=%d", &backup, &forwarded, &local); err != nil {
+			var replica, forwarded, local int
+			if _, err := fmt.Sscanf(step.says, "backup=%d forwarded=%d local=%d", &replica, &forwarded, &local); err != nil {
 				t.Fatal(err)
 			}
 			same(t, step.name, n1.Scrape(names...), fmt.Sprintf(`weir_calls_total{path="backup"} %d
@@ -132,7 +132,7 @@ weir_degraded_total{reason="timeout"} 0
 weir_degraded_total{reason="unavailable"} 0
 weir_handoff_partitions{state="given"} 0
 weir_handoff_partitions{state="taken"} 1
-`, backup, forwarded, local))
+`, replica, forwarded, local))
 		}
 		d := describe(n1)
 		same(t, "taken", d.Moves.Taken, 1)
@@ -155,7 +155,7 @@ func TestShowsHandover(t *testing.T) {
 		s.Name, s.Members = "n2", []ring.Member{m1, m2}
 		n2 := w.Start(s)
 		n1.Sees(m1, m2)
-		// n2 receives its own partitions, and copies of the others as their backup.
+		// n2 receives its own partitions, and copies of the others as their replica.
 		same(t, "under way", moves(n1), "calls_total{path=\"local\"} 40\nhandoff_partitions{state=\"moving\"} 1021\nreplication_lag_seconds 0.015\nunreplicated_admitted 40")
 		w.Settle(n1, n2)
 		owned := n2.Cluster.View().Owned("n2")

@@ -11,17 +11,17 @@ var (
 	ErrHashKey  = errors.New("its keys are hashed with another hash key")
 )
 
-// zeroKeyMark is policy.Keys.Mark of the hash key of zeroes, which a node without a secret has.
-const zeroKeyMark = 0x8940c1d68d603bc2
+// zeroKeyDigest is policy.Keys.Mark of the hash key of zeroes, which a node without a secret has.
+const zeroKeyDigest = 0x8940c1d68d603bc2
 
 // HashKeyError is the error for a file whose hash key has this mark, and is not the node's.
 type HashKeyError uint64
 
-func (mark HashKeyError) Error() string { return mark.Unwrap().Error() }
+func (e HashKeyError) Error() string { return e.Unwrap().Error() }
 
 // Unwrap returns [ErrNoSecret] or [ErrHashKey].
-func (mark HashKeyError) Unwrap() error {
-	if mark == zeroKeyMark {
+func (e HashKeyError) Unwrap() error {
+	if e == zeroKeyDigest {
 		return ErrNoSecret
 	}
 	return ErrHashKey

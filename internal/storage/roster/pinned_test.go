@@ -6,7 +6,7 @@ import (
 	"weir/tests/kit/pin"
 )
 
-func TestSavedRollNeverChanges(t *testing.T) {
+func TestSavedRosterNeverChanges(t *testing.T) {
 	pin.Equal(t, "the ID of a member", ID("node-1"), 0x54c43383)
 	pin.JSON[Saved](t, `{"self":"n1","members":["n2"],"unnamed":[3]}`)
 }

@@ -1,52 +1,207 @@
-// Package roster finds the members that a cluster had before it stopped, and that have not returned. Their disks may have
-// later counts than all others.
-//
-// Each node saves the members that it knows, and awaits them when it starts again. It stops awaiting one that it meets, or
-// that another node has met: the cluster has then run on without that member, and has its counts or has reported them as
-// lost. A starting node learns whom the others have met, so that knowledge outlives any rolling restart. Only a stop of all
-// nodes ends it.
 package roster
 
 import (
-	"hash/fnv"
 	"maps"
 	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
 )
 
-// ID returns the hash by which snapshots and other nodes know a member.
-func ID(name string) uint32 {
-	h := fnv.New32a()
-	h.Write([]byte(name))
-	return h.Sum32()
+// AwaitAtLeast is how long a node awaits members even if their counts expire sooner.
+const AwaitAtLeast = time.Hour
+
+// maxMet bounds the members that a roll remembers to have met. It forgets the earliest first.
+const maxMet = 1024
+
+// A Roster is one node's list of the cluster's members, as in a roll call: which of them it sees, which it has met, and which it still
+// awaits. It is safe for concurrent use.
+type Roster struct {
+	self   string      // self is the name of this node.
+	awaits atomic.Bool // awaits says that awaited is not empty. It can be read without mu.
+
+	mu      sync.Mutex // mu protects the fields below.
+	members []string   // members has the names of all other members in the view, including failed ones.
+	// awaited maps the ID of each member that has not returned to its name, or to "" if that is unknown. None of these IDs is in met.
+	awaited map[uint32]string
+	// met has the IDs of the members that this node or another one has met, the latest last. It includes those that need not return.
+	met     []uint32
+	renamed bool // renamed says that this node's disk is that of an awaited member, but does not say of which.
+	// until is when the counts of the awaited members will have expired, on the clock that Expire is given. It is 0 until Expire sets it.
+	until time.Duration
 }
 
-// Attendance is what one node tells the others about its [Roll]. It identifies members by their [ID].
-type Attendance struct {
-	Awaited []uint32 `json:"awaited,omitempty"` // Awaited has the members that the node still waits for.
-	Met     []uint32 `json:"met,omitempty"`     // Met has the members that no node needs to wait for.
-	// Renamed says that the node's disk is that of an awaited member, but does not say of which.
-	Renamed bool              `json:"renamed,omitzero"`
-	Names   map[uint32]string `json:"names,omitempty"` // Names has the names of the awaited members, as far as a disk has them.
+// Member is another member of a view.
+type Member struct {
+	Name    string
+	Decides bool // Decides says that the member is active, so the others get the counts of its disk.
 }
 
-// Absent returns the sorted names of the awaited members that no node has met. A name is empty if it is unknown.
-func Absent(nodes []Attendance) []string {
-	absent := make(map[uint32]string)
-	for _, n := range nodes {
-		for _, id := range n.Awaited {
-			absent[id] = max(absent[id], n.Names[id])
+// New returns the roll of a node that awaits nobody.
+func New(self string) *Roster { return &Roster{self: self, awaited: make(map[uint32]string)} }
+
+// Saved returns what the node's disk needs for [Roster.Resume]: all members that it sees or awaits.
+func (r *Roster) Saved() Saved {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	s := Saved{Self: r.self, Members: slices.Clone(r.members)}
+	for id, name := range r.awaited {
+		if name == "" {
+			s.Unnamed = append(s.Unnamed, id)
+		} else {
+			s.Members = append(s.Members, name)
 		}
 	}
-	for _, n := range nodes {
-		for _, id := range n.Met {
-			delete(absent, id)
+	slices.Sort(s.Members)
+	slices.Sort(s.Unnamed)
+	s.Members = slices.Compact(s.Members)
+	return s
+}
+
+// Saved is a roll on a disk. A disk without names has only Unnamed, with its own node among them.
+type Saved struct {
+	Self    string   `json:"self"`
+	Members []string `json:"members,omitempty"`
+	Unnamed []uint32 `json:"unnamed,omitempty"`
+}
+
+// Resume makes a starting node await the members of its disk.
+func (r *Roster) Resume(s Saved) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, id := range s.Unnamed {
+		r.awaited[id] = ""
+	}
+	for _, name := range s.Members {
+		r.awaited[ID(name)] = name
+	}
+	delete(r.awaited, ID(r.self))
+	switch {
+	case s.Self == "":
+		r.renamed = !slices.Contains(s.Unnamed, ID(r.self))
+	case s.Self != r.self:
+		r.meet(ID(s.Self)) // this node has its counts
+	}
+	r.review(nil)
+}
+
+// See notes the other members of a new view.
+func (r *Roster) See(members []Member) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.members = r.members[:0]
+	for _, m := range members {
+		r.members = append(r.members, m.Name)
+		if m.Decides {
+			r.meet(ID(m.Name))
 		}
 	}
-	names := slices.Sorted(maps.Values(absent))
-	for _, n := range nodes {
-		if n.Renamed && slices.Contains(names, "") {
-			names = names[1:]
+	r.review(nil)
+}
+
+// Arrive notes that this node decides, and so reports that to the others. A node that first sees it leaving cannot
+// know whether it hands its counts over, or was stopped while it started.
+func (r *Roster) Arrive() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.meet(ID(r.self))
+}
+
+// Learn adds to the roll the members that other nodes have met, and those that they await.
+func (r *Roster) Learn(others []Attendance) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, other := range others {
+		for _, id := range other.Met {
+			r.meet(id)
 		}
 	}
-	return names
+	for _, other := range others {
+		for _, id := range other.Awaited {
+			if id != ID(r.self) && !slices.Contains(r.met, id) {
+				r.awaited[id] = max(r.awaited[id], other.Names[id])
+			}
+		}
+	}
+	r.review(others)
+}
+
+// Forget stops awaiting a member, and reports whether the node did.
+func (r *Roster) Forget(name string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if _, awaited := r.awaited[ID(name)]; !awaited {
+		return false
+	}
+	r.meet(ID(name))
+	r.review(nil)
+	return true
+}
+
+// Dismiss stops awaiting all members.
+func (r *Roster) Dismiss() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.dismiss()
+}
+
+// Expire dismisses the awaited members once their counts have expired. Call it regularly while the node [Roster.Awaits]
+// any, with a steady clock and the time for which counts last from now on.
+func (r *Roster) Expire(now, countsLast time.Duration) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.until == 0 {
+		r.until = now + countsLast
+	}
+	if now >= r.until {
+		r.dismiss()
+	}
+}
+
+// Awaits reports whether the node awaits a member. It takes no lock.
+func (r *Roster) Awaits() bool { return r.awaits.Load() }
+
+// Attendance returns what the node tells the others.
+func (r *Roster) Attendance() Attendance {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.attendance()
+}
+
+func (r *Roster) attendance() Attendance {
+	a := Attendance{Met: slices.Clone(r.met), Renamed: r.renamed}
+	if len(r.awaited) > 0 {
+		a.Awaited = slices.Sorted(maps.Keys(r.awaited))
+		a.Names = maps.Clone(r.awaited)
+	}
+	return a
+}
+
+func (r *Roster) meet(id uint32) {
+	delete(r.awaited, id)
+	if slices.Contains(r.met, id) {
+		return
+	}
+	if len(r.met) == maxMet {
+		r.met = r.met[1:]
+	}
+	r.met = append(r.met, id)
+}
+
+// review ends the wait if nobody is absent. The members that are left are then the former names of renamed nodes.
+func (r *Roster) review(others []Attendance) {
+	if len(Absent(append(slices.Clip(others), r.attendance()))) == 0 {
+		r.dismiss()
+		return
+	}
+	r.awaits.Store(len(r.awaited) > 0)
+}
+
+func (r *Roster) dismiss() {
+	for id := range r.awaited {
+		r.meet(id)
+	}
+	r.renamed = false
+	r.until = 0
+	r.awaits.Store(false)
 }

@@ -12,8 +12,8 @@ type Paths struct {
 	Changes string
 	// Records has the overrides, the names of reported customers, and the history. The first record creates it.
 	Records string
-	// Estimates exists while the node has estimates for keys that had no room.
-	Estimates string
+	// Sketch exists while the node has estimates for keys that had no room.
+	Sketch string
 	// Notices has the notices that the node could neither deliver nor hand over when it last stopped.
 	Notices string
 
@@ -34,7 +34,7 @@ func Beside(snapshot string) Paths {
 		Snapshot:       snapshot,
 		Changes:        snapshot + ".changes",
 		Records:        snapshot + ".records",
-		Estimates:      snapshot + ".estimates",
+		Sketch:         snapshot + ".estimates",
 		Notices:        snapshot + ".notices",
 		DamagedChanges: snapshot + ".changes" + changelog.DamagedSuffix,
 		DamagedRecords: snapshot + ".records" + changelog.DamagedSuffix,

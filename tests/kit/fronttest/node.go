@@ -57,7 +57,7 @@ type dictated struct {
 
 func (d *dictated) View() *ring.View         { return d.view.Load() }
 func (d *dictated) Changed() <-chan struct{} { return d.changed }
-func (d *dictated) Doubt(string)             {}
+func (d *dictated) Refresh(string)           {}
 
 func (d *dictated) JoinErrors() []*ring.JoinError { return d.Missing }
 

@@ -96,29 +96,29 @@ func (w *World) Together(s Setup, names ...string) (nodes []*Node) {
 	return nodes
 }
 
-// BackedUp configures a node with a backup for each partition.
-func BackedUp(rules string) Setup {
+// Replicated configures a node with a replica for each partition.
+func Replicated(rules string) Setup {
 	return Setup{Rules: rules, Change: func(c *cluster.Config) { c.Replicas = 1 }}
 }
 
-// Pair starts n1 and n2, each the backup of the other.
+// Pair starts n1 and n2, each the replica of the other.
 func (w *World) Pair(rules string) (n1, n2 *Node) {
 	w.T.Helper()
-	nodes := w.Together(BackedUp(rules), "n1", "n2")
+	nodes := w.Together(Replicated(rules), "n1", "n2")
 	return nodes[0], nodes[1]
 }
 
-// WithoutBackup starts n1 and n2, which own about half of the partitions each, without backups.
-func (w *World) WithoutBackup(rules string) (n1, n2 *Node) {
+// WithoutReplica starts n1 and n2, which own about half of the partitions each, without replicas.
+func (w *World) WithoutReplica(rules string) (n1, n2 *Node) {
 	w.T.Helper()
 	nodes := w.Together(Setup{Rules: rules}, "n1", "n2")
 	return nodes[0], nodes[1]
 }
 
-// Widowed returns n1 of two nodes without backups, after n2 has died.
+// Widowed returns n1 of two nodes without replicas, after n2 has died.
 func (w *World) Widowed(rules string) *Node {
 	w.T.Helper()
-	n1, _ := w.WithoutBackup(rules)
+	n1, _ := w.WithoutReplica(rules)
 	w.Net.Crash("n2")
 	return n1
 }

@@ -1,7 +1,7 @@
 package merge
 
-// Record is what a disk lacks of one partition.
-type Record struct {
+// Delta is what a disk lacks of one partition.
+type Delta struct {
 	Partition uint32
 	Replaces  bool    // Replaces is true if Words is the whole table.
 	Revises   bool    // Revises is true if Lineage is complete. Otherwise Lineage has only the number of its head.
@@ -20,38 +20,38 @@ const (
 )
 
 // Append appends the encoding of the record.
-func (r *Record) Append(b []byte) []byte {
-	b = reserve(b, r.Lineage.Words()+len(r.Words))
+func (d *Delta) Append(b []byte) []byte {
+	b = reserve(b, d.Lineage.Words()+len(d.Words))
 	var flags int64
-	if r.Replaces {
+	if d.Replaces {
 		flags |= replaces
 	}
-	if r.Alone {
+	if d.Alone {
 		flags |= alone
 	}
-	if r.Revises {
-		return appendWords(r.Lineage.Append(appendNumbers(b, int64(r.Partition), flags|revises), 0), r.Words)
+	if d.Revises {
+		return appendWords(d.Lineage.Append(appendNumbers(b, int64(d.Partition), flags|revises), 0), d.Words)
 	}
-	return appendWords(appendNumbers(b, int64(r.Partition), flags, int64(r.Lineage.Head.Number)), r.Words)
+	return appendWords(appendNumbers(b, int64(d.Partition), flags, int64(d.Lineage.Head.Number)), d.Words)
 }
 
-// DecodeRecords decodes a series of records, and converts them to a clock that is ahead by shift.
-func DecodeRecords(b []byte, shift int64) (records []Record, err error) {
+// DecodeDeltas decodes a series of records, and converts them to a clock that is ahead by shift.
+func DecodeDeltas(b []byte, shift int64) (deltas []Delta, err error) {
 	d := decoder{rest: b, shift: shift}
 	for len(d.rest) > 0 {
-		r := Record{Partition: uint32(d.number())}
+		delta := Delta{Partition: uint32(d.number())}
 		flags := d.number()
-		r.Replaces, r.Revises, r.Alone = flags&replaces != 0, flags&revises != 0, flags&alone != 0
-		if r.Revises {
-			r.Lineage = d.lineage()
+		delta.Replaces, delta.Revises, delta.Alone = flags&replaces != 0, flags&revises != 0, flags&alone != 0
+		if delta.Revises {
+			delta.Lineage = d.lineage()
 		} else {
-			r.Lineage.Head.Number = d.number()
+			delta.Lineage.Head.Number = d.number()
 		}
-		r.Words = d.words()
-		records = append(records, r)
+		delta.Words = d.words()
+		deltas = append(deltas, delta)
 	}
 	if d.err != nil {
 		return nil, d.err
 	}
-	return records, nil
+	return deltas, nil
 }

@@ -6,8 +6,8 @@ import (
 	"weir/leaky"
 )
 
-// account is a journal's log of one counter. Its times are on the deciding clock.
-type account struct {
+// counterLog is a journal's log of one counter. Its times are on the deciding clock.
+type counterLog struct {
 	counter
 	// entries has the changes in the order of their times. Only the first can be a reset.
 	entries []entry
@@ -53,61 +53,61 @@ const maxUnits = leaky.MaxTallyUnits
 const maxEntries = 256
 
 // add appends an entry. Nothing before a reset matters any more.
-func (a *account) add(e entry) {
-	a.at = max(a.at, e.at)
-	e.at = a.at
+func (log *counterLog) add(e entry) {
+	log.at = max(log.at, e.at)
+	e.at = log.at
 	if e.kind == reset {
-		a.entries = nil
+		log.entries = nil
 	}
-	a.entries = append(a.entries, e)
+	log.entries = append(log.entries, e)
 }
 
 // track notes the units that the table has in a cell.
-func (a *account) track(number int, units int64) {
-	for i := range a.cells {
-		if a.cells[i].number == number {
-			a.cells[i].units = units
+func (log *counterLog) track(number int, units int64) {
+	for i := range log.cells {
+		if log.cells[i].number == number {
+			log.cells[i].units = units
 			return
 		}
 	}
-	a.cells = append(a.cells, cell{number, units})
+	log.cells = append(log.cells, cell{number, units})
 }
 
 // catchUp enters the changes that the account has missed up to an instant. A rise gets the earliest time at which it
 // may have happened, and a fall the latest, so that corrections remove all that they may have concerned.
 //
 // The end of a span is a reset. It gets the earliest time, because another lineage may have begun the next one.
-func (a *account) catchUp(head Version, lapsed bool, until int64, count func(cell int) (units int64, ok bool)) {
-	a.date(until, count)
+func (log *counterLog) catchUp(head Version, lapsed bool, until int64, count func(cell int) (units int64, ok bool)) {
+	log.date(until, count)
 	if lapsed {
-		a.add(entry{Version: head, at: until / 2, kind: reset})
-		a.track(0, 0)
+		log.add(entry{Version: head, at: until / 2, kind: reset})
+		log.track(0, 0)
 	}
 	var falls []entry
-	for i, c := range a.cells {
+	for i, c := range log.cells {
 		units, ok := count(c.number)
 		if !ok || units == c.units {
 			continue
 		}
-		a.cells[i].units = units
+		log.cells[i].units = units
 		if gap := units - c.units; gap > 0 {
-			a.add(entry{Version: head, cell: c.number, kind: taken, units: gap, applied: gap})
+			log.add(entry{Version: head, cell: c.number, kind: taken, units: gap, applied: gap})
 		} else {
 			falls = append(falls, entry{Version: head, at: until, cell: c.number, kind: vanished, units: -gap, applied: gap})
 		}
 	}
 	for _, e := range falls {
-		a.add(e)
+		log.add(e)
 	}
 }
 
 // cancelsOut reports whether the count is 0, after takes of the head and refunds that have given exactly these back.
-func (a *account) cancelsOut(head uint64) bool {
-	if slices.ContainsFunc(a.cells, func(c cell) bool { return c.units != 0 }) {
+func (log *counterLog) cancelsOut(head uint64) bool {
+	if slices.ContainsFunc(log.cells, func(c cell) bool { return c.units != 0 }) {
 		return false
 	}
 	var asked, applied int64
-	for _, e := range a.entries {
+	for _, e := range log.entries {
 		switch {
 		case e.ID != head:
 			return false
@@ -124,35 +124,35 @@ func (a *account) cancelsOut(head uint64) bool {
 }
 
 // dropReturned forgets the cells that no longer count. Another lineage may be some cells ahead.
-func (a *account) dropReturned(present int) {
-	if a.layout != manyCells {
+func (log *counterLog) dropReturned(present int) {
+	if log.layout != manyCells {
 		return
 	}
 	returned := func(number int) bool {
 		age := ageOf(number, present)
-		return reach <= age && age < leaky.CellNumbers-reach
+		return maxLiveCells <= age && age < leaky.CellNumbers-maxLiveCells
 	}
-	a.entries = slices.DeleteFunc(a.entries, func(e entry) bool { return returned(e.cell) })
-	a.cells = slices.DeleteFunc(a.cells, func(c cell) bool { return returned(c.number) })
+	log.entries = slices.DeleteFunc(log.entries, func(e entry) bool { return returned(e.cell) })
+	log.cells = slices.DeleteFunc(log.cells, func(c cell) bool { return returned(c.number) })
 }
 
 // shorten joins two similar entries of the head if the account is long, those that are closest in time. Takes get the
 // earlier time, and all else the later one. The fewer accounts a journal has, the longer each may be.
-func (a *account) shorten(head uint64, accounts int) {
-	if len(a.entries) <= min(max(maxAccounts/accounts, 6), 16) {
+func (log *counterLog) shorten(head uint64, logs int) {
+	if len(log.entries) <= min(max(maxLogs/logs, 6), 16) {
 		return
 	}
 	first, second := -1, -1
-	for i, e := range a.entries {
+	for i, e := range log.entries {
 		if e.ID != head {
 			continue
 		}
-		next := slices.IndexFunc(a.entries[i+1:], func(o entry) bool { return o.ID == head && o.kind == e.kind && o.cell == e.cell })
+		next := slices.IndexFunc(log.entries[i+1:], func(o entry) bool { return o.ID == head && o.kind == e.kind && o.cell == e.cell })
 		if next < 0 {
 			continue
 		}
 		next += i + 1
-		if first < 0 || a.entries[next].at-e.at < a.entries[second].at-a.entries[first].at {
+		if first < 0 || log.entries[next].at-e.at < log.entries[second].at-log.entries[first].at {
 			first, second = i, next
 		}
 	}
@@ -160,10 +160,10 @@ func (a *account) shorten(head uint64, accounts int) {
 		return
 	}
 	kept, dropped := second, first
-	if a.entries[first].kind == taken {
+	if log.entries[first].kind == taken {
 		kept, dropped = first, second
 	}
-	a.entries[kept].units = min(a.entries[kept].units+a.entries[dropped].units, maxUnits)
-	a.entries[kept].applied += a.entries[dropped].applied
-	a.entries = slices.Delete(a.entries, dropped, dropped+1)
+	log.entries[kept].units = min(log.entries[kept].units+log.entries[dropped].units, maxUnits)
+	log.entries[kept].applied += log.entries[dropped].applied
+	log.entries = slices.Delete(log.entries, dropped, dropped+1)
 }

@@ -13,19 +13,19 @@ import (
 // calmTime is how long nothing else happens before and after a node is replaced, so that no count is lost for good.
 const calmTime = 8000
 
-// startRoll gives a starting node its roll. It asks the others when it is ready, and then while it awaits members.
-func (l *ledger) startRoll(n *node, d *disk) {
-	n.roll = roster.NewRoll(n.id.Name)
+// startRoster gives a starting node its roll. It asks the others when it is ready, and then while it awaits members.
+func (l *ledger) startRoster(n *node, d *disk) {
+	n.roster = roster.New(n.id.Name)
 	if d.saved != 0 {
-		n.roll.Resume(d.roll)
+		n.roster.Resume(d.roster)
 	}
-	n.roll.Arrive() // the nodes of a world are active from their start
+	n.roster.Arrive() // the nodes of a world are active from their start
 	ready := false
 	var ask func()
 	ask = func() {
 		n.deliver(func() {
-			if !ready || n.roll.Awaits() {
-				n.roll.Learn(l.attendance(n))
+			if !ready || n.roster.Awaits() {
+				n.roster.Learn(l.attendance(n))
 			}
 			ready = true
 			l.w.after(int64(time.Second), ask)
@@ -34,19 +34,19 @@ func (l *ledger) startRoll(n *node, d *disk) {
 	l.w.after(300*ms, ask)
 }
 
-func (n *node) showRoll(others []Member) {
+func (n *node) showRoster(others []Member) {
 	var members []roster.Member
 	for _, m := range others {
 		members = append(members, roster.Member{Name: m.Name, Decides: m.State == Active})
 	}
-	n.roll.See(members)
+	n.roster.See(members)
 }
 
 // attendance returns the answers of the nodes that one can reach, itself included.
 func (l *ledger) attendance(n *node) (all []roster.Attendance) {
 	for _, other := range l.w.nodes {
 		if other.up && !other.paused && l.w.reach(n, other) {
-			all = append(all, other.roll.Attendance())
+			all = append(all, other.roster.Attendance())
 		}
 	}
 	return all

@@ -201,7 +201,7 @@ func TestMemberThatIsStoppedWhileItJoinsIsStillAwaited(t *testing.T) {
 				_, n2Sees := w.node("n2", "n2:"+before)
 				synctest.Wait()
 				n2Sees.set(view("n1:active n2:leaving"))
-				w.beforeOpen = func(c *Cluster) { c.roll.Resume(roster.Saved{Self: "n1", Members: []string{"n2"}}) }
+				w.beforeOpen = func(c *Cluster) { c.roster.Resume(roster.Saved{Self: "n1", Members: []string{"n2"}}) }
 				n1, sees := w.node("n1", "n1:active n2:leaving")
 				time.Sleep(2 * sweepEvery)
 				sees.set(view("n1:active"))

@@ -1,6 +1,6 @@
 package cluster
 
-// A node's roll, a [roster.Roll], is what it knows about the members, also those from before its start. With the roll, the node
+// A node's roll, a [roster.Roster], is what it knows about the members, also those from before its start. With the roll, the node
 // finds out whether the cluster has restarted without a member. This file connects the roll to the view and the other nodes.
 //
 // The node that stopped last may have later counts than all others, so the cluster waits for every member. It does not
@@ -18,24 +18,24 @@ import (
 // awaitedMembers is the roll, and passes an operator's orders on to the failure detector. The detector has its own list of
 // awaited members, because it awaits a member until this node has seen it, whatever the other nodes have seen.
 type awaitedMembers struct {
-	*roster.Roll
+	*roster.Roster
 	c *Cluster
 }
 
 // Forget stops awaiting a member, and reports whether this node did.
 func (a awaitedMembers) Forget(name string) bool {
 	inDetector := a.c.peers.ForgetAwaited(a.c.now(), name) // first, because a change of the roll saves both lists
-	inRoll := a.Roll.Forget(name)
+	inRoster := a.Roster.Forget(name)
 	if inDetector {
 		a.c.tick(a.c.now(), func(int) bool { return true }) // so that the next answer is not degraded
 	}
-	return inDetector || inRoll
+	return inDetector || inRoster
 }
 
 // Dismiss stops awaiting all members.
 func (a awaitedMembers) Dismiss() {
 	a.c.peers.DismissAwaited(a.c.now())
-	a.Roll.Dismiss()
+	a.Roster.Dismiss()
 }
 
 // seeMembers shows the roll a new view.
@@ -45,22 +45,22 @@ func (c *Cluster) seeMembers(view *ring.View) {
 		if m.Name != c.self.Name {
 			others = append(others, roster.Member{Name: m.Name, Decides: m.State == ring.Active})
 		} else if m.State == ring.Active {
-			c.roll.Arrive()
+			c.roster.Arrive()
 		}
 	}
-	c.roll.See(others)
+	c.roster.See(others)
 }
 
-// reviewRoll asks the other nodes about the members that this one awaits, until their counts have expired.
-func (c *Cluster) reviewRoll() {
-	if !c.roll.Awaits() {
+// reviewRoster asks the other nodes about the members that this one awaits, until their counts have expired.
+func (c *Cluster) reviewRoster() {
+	if !c.roster.Awaits() {
 		return
 	}
 	lasts := roster.AwaitAtLeast
 	if c.config.CountsLast != nil {
 		lasts = max(lasts, c.config.CountsLast())
 	}
-	c.roll.Expire(time.Duration(c.now()), lasts)
+	c.roster.Expire(time.Duration(c.now()), lasts)
 	ctx, cancel := context.WithTimeout(context.Background(), sendTimeout)
 	defer cancel()
 	c.learnAttendance(c.statusOfOthers(ctx, attendanceOnly))
@@ -71,5 +71,5 @@ func (c *Cluster) learnAttendance(others map[string]MemberStatus) {
 	for _, s := range others {
 		all = append(all, s.Attendance)
 	}
-	c.roll.Learn(all)
+	c.roster.Learn(all)
 }

@@ -16,8 +16,8 @@ import (
 // without it got the same calls at the same time on a busy machine, where equal builds differed by 1 to 6 %.
 
 const (
-	// minPlenty is how many requests an empty count must admit to get a guard. A burst could fill a smaller one within a round trip.
-	minPlenty = 100
+	// burstRequests is how many requests an empty count must admit to get a guard. A burst could fill a smaller one within a round trip.
+	burstRequests = 100
 	// maxGuarded is the most checks that a transaction with guards may have.
 	maxGuarded = 16
 )
@@ -50,7 +50,7 @@ func guardable(c *leaky.Check) bool {
 	if c.Penalty != nil { // a refused guard would start it
 		return false
 	}
-	return !c.PeekOnly && !c.Shadow && c.Wait == 0 && max(c.Cost, 1) <= c.Rule.Limit()/minPlenty
+	return !c.PeekOnly && !c.Shadow && c.Wait == 0 && max(c.Cost, 1) <= c.Rule.Limit()/burstRequests
 }
 
 func guard(c leaky.Check) leaky.Check {
@@ -58,9 +58,9 @@ func guard(c leaky.Check) leaky.Check {
 	return c
 }
 
-// expectsPlenty reports whether the open transactions may take in their first round. Half of each count must
+// canGuard reports whether the open transactions may take in their first round. Half of each count must
 // suffice for all of them, so that none loses a unit to a later one.
-func (e *Executor) expectsPlenty() bool {
+func (e *Executor) canGuard() bool {
 	clear(e.claims)
 	nearLimit := e.store.NearLimit()
 	for _, t := range e.open {

@@ -16,9 +16,9 @@ const rememberFor = time.Hour
 // has room for 32,767.
 const maxMembers = 1024
 
-// roster is the list of the other members that gossip has reported, from which each [View] is made. Gossip calls its methods
+// memberTable is the list of the other members that gossip has reported, from which each [View] is made. Gossip calls its methods
 // while it holds its own lock, so they only copy.
-type roster struct {
+type memberTable struct {
 	// mu protects all fields except alone and changed.
 	mu sync.Mutex
 	// members has the living and the failed members, by name. It lacks this node.
@@ -48,8 +48,8 @@ type run struct {
 	boot uint64
 }
 
-func newRoster() *roster {
-	return &roster{
+func newMemberTable() *memberTable {
+	return &memberTable{
 		members: make(map[string]Member),
 		failed:  make(map[string]time.Time),
 		left:    make(map[run]time.Time),
@@ -61,56 +61,56 @@ func newRoster() *roster {
 
 // alive adds or updates a living member. If there are too many, it forgets the member that failed
 // first, or else ignores the new one.
-func (r *roster) alive(m Member) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if _, known := r.members[m.Name]; !known && len(r.members) >= maxMembers {
-		if len(r.failed) == 0 {
+func (t *memberTable) alive(m Member) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if _, known := t.members[m.Name]; !known && len(t.members) >= maxMembers {
+		if len(t.failed) == 0 {
 			return
 		}
-		delete(r.members, removeOldest(r.failed))
+		delete(t.members, removeOldest(t.failed))
 	}
 	if m.State != Leaving {
-		delete(r.unfinished, m.Name) // it has started again
+		delete(t.unfinished, m.Name) // it has started again
 	}
-	r.members[m.Name] = m
-	delete(r.failed, m.Name)
-	r.orderly = false
-	r.update()
+	t.members[m.Name] = m
+	delete(t.failed, m.Name)
+	t.orderly = false
+	t.update()
 }
 
 // hasLeft reports whether this run of the member has left for good. A node that was cut off
 // meanwhile may still take it for alive. For the first deadGossip gossip itself knows better,
 // and a member that was taken for dead too early may contradict.
-func (r *roster) hasLeft(m Member, now time.Time) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	since, left := r.left[run{m.Name, m.Boot}]
+func (t *memberTable) hasLeft(m Member, now time.Time) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	since, left := t.left[run{m.Name, m.Boot}]
 	return left && now.Sub(since) >= deadGossip
 }
 
 // gone removes a member that was leaving, and marks any other one as failed.
-func (r *roster) gone(name string, now time.Time) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	m, known := r.members[name]
+func (t *memberTable) gone(name string, now time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	m, known := t.members[name]
 	switch {
 	case !known || m.State == Failed:
 		return
-	case m.State == Leaving && !r.unfinished[name]:
-		delete(r.members, name)
-		r.orderly = !r.hasLiving()
-		if len(r.left) >= maxMembers {
-			removeOldest(r.left)
+	case m.State == Leaving && !t.unfinished[name]:
+		delete(t.members, name)
+		t.orderly = !t.hasLiving()
+		if len(t.left) >= maxMembers {
+			removeOldest(t.left)
 		}
-		r.left[run{name, m.Boot}] = now
+		t.left[run{name, m.Boot}] = now
 	default:
-		delete(r.unfinished, name)
+		delete(t.unfinished, name)
 		m.State = Failed
-		r.members[name] = m
-		r.failed[name] = now
+		t.members[name] = m
+		t.failed[name] = now
 	}
-	r.update()
+	t.update()
 }
 
 // forgetTime is how long gossip cannot bring a forgotten run back. A member that was paused may
@@ -118,20 +118,20 @@ func (r *roster) gone(name string, now time.Time) {
 const forgetTime = time.Minute
 
 // forget removes a failed member for good, and reports whether there was one with the name.
-func (r *roster) forget(name string, now time.Time) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if _, failed := r.failed[name]; !failed {
+func (t *memberTable) forget(name string, now time.Time) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if _, failed := t.failed[name]; !failed {
 		return false
 	}
-	if len(r.left) >= maxMembers {
-		removeOldest(r.left)
+	if len(t.left) >= maxMembers {
+		removeOldest(t.left)
 	}
-	r.left[run{name, r.members[name].Boot}] = now.Add(forgetTime - rememberFor)
-	delete(r.failed, name)
-	delete(r.members, name)
-	r.orderly = r.orderly || len(r.members) == 0
-	r.update()
+	t.left[run{name, t.members[name].Boot}] = now.Add(forgetTime - rememberFor)
+	delete(t.failed, name)
+	delete(t.members, name)
+	t.orderly = t.orderly || len(t.members) == 0
+	t.update()
 	return true
 }
 
@@ -143,35 +143,35 @@ func removeOldest[K comparable](times map[K]time.Time) K {
 }
 
 // forgetOld removes members that failed or left long ago.
-func (r *roster) forgetOld(now time.Time) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for name, since := range r.failed {
+func (t *memberTable) forgetOld(now time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for name, since := range t.failed {
 		if now.Sub(since) > rememberFor {
-			delete(r.failed, name)
-			delete(r.members, name)
-			r.update()
+			delete(t.failed, name)
+			delete(t.members, name)
+			t.update()
 		}
 	}
-	maps.DeleteFunc(r.left, func(_ run, since time.Time) bool { return now.Sub(since) > rememberFor })
+	maps.DeleteFunc(t.left, func(_ run, since time.Time) bool { return now.Sub(since) > rememberFor })
 }
 
 // all returns all members.
-func (r *roster) all() []Member {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return slices.Collect(maps.Values(r.members))
+func (t *memberTable) all() []Member {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.Collect(maps.Values(t.members))
 }
 
 // lastDeath returns when the last of the failed members died. It is zero if there is none, or if no member lives
 // that could have reported it.
-func (r *roster) lastDeath() (last time.Time) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if !r.hasLiving() {
+func (t *memberTable) lastDeath() (last time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !t.hasLiving() {
 		return time.Time{}
 	}
-	for _, at := range r.failed {
+	for _, at := range t.failed {
 		if at.After(last) {
 			last = at
 		}
@@ -180,43 +180,43 @@ func (r *roster) lastDeath() (last time.Time) {
 }
 
 // anyAlive reports whether there is a member that has not failed.
-func (r *roster) anyAlive() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.hasLiving()
+func (t *memberTable) anyAlive() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.hasLiving()
 }
 
 // hasLiving is anyAlive for callers that hold the lock.
-func (r *roster) hasLiving() bool { return len(r.members) > len(r.failed) }
+func (t *memberTable) hasLiving() bool { return len(t.members) > len(t.failed) }
 
 // setMissing records why the seeds and members that this node does not see could not be joined.
-func (r *roster) setMissing(missing []*JoinError, now time.Time) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+func (t *memberTable) setMissing(missing []*JoinError, now time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	for _, e := range missing {
 		e.Since = now
-		if i := slices.IndexFunc(r.missing, func(before *JoinError) bool { return before.Address == e.Address }); i >= 0 {
-			e.Since = r.missing[i].Since
+		if i := slices.IndexFunc(t.missing, func(before *JoinError) bool { return before.Address == e.Address }); i >= 0 {
+			e.Since = t.missing[i].Since
 		}
 	}
-	r.missing = missing
-	r.judge()
+	t.missing = missing
+	t.judge()
 }
 
 // joinErrors returns why seeds and failed members could not be joined.
-func (r *roster) joinErrors() []*JoinError {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	errs := slices.Clone(r.missing)
-	for _, m := range r.members {
+func (t *memberTable) joinErrors() []*JoinError {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	errs := slices.Clone(t.missing)
+	for _, m := range t.members {
 		if m.State != Failed { // it has arrived since the last attempt
 			errs = slices.DeleteFunc(errs, func(e *JoinError) bool { return e.Address == m.Gossip })
 		}
 	}
-	for name := range r.failed {
-		address := r.members[name].Gossip
+	for name := range t.failed {
+		address := t.members[name].Gossip
 		if !slices.ContainsFunc(errs, func(e *JoinError) bool { return e.Address == address }) {
-			errs = append(errs, &JoinError{address, errNoAnswer, r.failed[name]}) // it has just died
+			errs = append(errs, &JoinError{address, errNoAnswer, t.failed[name]}) // it has just died
 		}
 	}
 	slices.SortFunc(errs, func(a, b *JoinError) int { return strings.Compare(a.Address, b.Address) })
@@ -224,20 +224,20 @@ func (r *roster) joinErrors() []*JoinError {
 }
 
 // update follows each change of members: it decides whether this node is alone, and makes a new View due. The caller must hold mu.
-func (r *roster) update() {
-	r.judge()
-	r.touch()
+func (t *memberTable) update() {
+	t.judge()
+	t.touch()
 }
 
 // judge finds out whether this node is alone. The caller must hold the lock.
-func (r *roster) judge() {
-	r.alone.Store(!r.hasLiving() && !r.orderly && len(r.failed)+len(r.missing) > 0)
+func (t *memberTable) judge() {
+	t.alone.Store(!t.hasLiving() && !t.orderly && len(t.failed)+len(t.missing) > 0)
 }
 
 // touch makes a new View due.
-func (r *roster) touch() {
+func (t *memberTable) touch() {
 	select {
-	case r.changed <- struct{}{}:
+	case t.changed <- struct{}{}:
 	default:
 	}
 }
