@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// The bounds of docs/consistency.md. The functions below quote its headings.
+// The bounds of docs/failures.md. The functions below quote its headings.
 const (
 	unsent      = 50*time.Millisecond + hop // until a change has reached the replica
 	knownDead   = 3 * time.Second           // until a side opens the partitions that it lacks

@@ -56,7 +56,7 @@ type churnTake struct {
 }
 
 // The members change at random while callers take units. Every call must be decided, and every unit must count once,
-// except where docs/consistency.md says otherwise. The seed determines the changes and the calls.
+// except where docs/failures.md says otherwise. The seed determines the changes and the calls.
 func TestChurn(t *testing.T) { testChurn(t, "") }
 
 func TestChurnWithAPrimary(t *testing.T) {

@@ -315,7 +315,7 @@ func TestCrashKeepsWords(t *testing.T) {
 	})
 }
 
-// These tests check bounds of docs/consistency.md that no other test covers.
+// These tests check bounds of docs/failures.md that no other test covers.
 
 // Holder and replica crash. No node decides until gossip has noticed both. Then the count begins empty,
 // and admits its limit once more. If the replica crashed earlier, there is a new one, and nothing is lost.

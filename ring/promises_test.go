@@ -8,7 +8,7 @@ import (
 	"weir/tests/kit/effort"
 )
 
-// docs/consistency.md says when the other members agree on a death.
+// docs/failures.md says when the other members agree on a death.
 func TestDeathIsSeenInTime(t *testing.T) {
 	for round := range 20 {
 		virtually(t, func(t *testing.T, w *world) {

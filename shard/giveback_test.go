@@ -226,7 +226,7 @@ func TestRefundFindsAUnitThatWasDroppedAfterARestart(t *testing.T) {
 	equal(t, "passes", passes(table, c, 9, spanStart), 1)
 }
 
-// loginsAtCapacity is the number of keys whose refunds docs/failures.md promises to remember.
+// loginsAtCapacity is the number of keys whose refunds docs/full-node.md promises to remember.
 const loginsAtCapacity = floodedCapacity / 100
 
 // Each key logs in all the time, so it needs a credit in every sheet.

@@ -25,15 +25,19 @@ var verdict = []struct {
 	words string
 	rows  map[string]outcome
 }{
-	{"**In batches, weir is about level with a Redis script,", map[string]outcome{batchedRow: level}},
+	{"**With its clients, which batch requests, weir has about the throughput of a Redis script,", map[string]outcome{batchedRow: level}},
 	{
-		"or faster.**",
+		"or more.**",
 		map[string]outcome{
 			chatRows + batchedRow: farAbove, withPrimary + chatRows + batchedRow: farAbove, withPrimary + batchedRow: farAbove,
 		},
 	},
 	{
-		"If a request's counts are on two nodes, it is **slower in single calls and in latency.**",
+		"It has more than Redis Cluster and Gubernator.",
+		map[string]outcome{"Redis Cluster, " + throughput64.name: farAbove, "Gubernator, " + throughput64.name: farAbove},
+	},
+	{
+		"If a request's counts are on two nodes, weir is **slower than the script in latency, and without batches.**",
 		map[string]outcome{singleRow: below, latencyRow: above},
 	},
 	{
@@ -82,7 +86,7 @@ func TestResultsSupportTheLossesInTheReadme(t *testing.T) {
 	_, tailErr := fmt.Sscanf(cellOf(results, "95 % interval", "Go, "+returningTail.name), "%f–%f", &tailLowest, &tailHighest)
 	for claim, holds := range map[string]bool{
 		"slower at the 99th percentile":                  tailErr == nil && above(0, tailLowest, tailHighest),
-		"slower than with Redis' `INCREX`":               hasIncrex && increx < 1,
+		"`INCREX`, which does less than a script | **":   hasIncrex && increx < 1,
 		"takes twice as long as Redis on a slow network": level(far/2, 0, 0),
 		"where Redis forgot none":                        cellOf(failovers, "lost", killing, quickSentinel) == "0",
 	} {

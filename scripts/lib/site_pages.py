@@ -26,13 +26,18 @@ def resolve(page: Path, link: str) -> Path:
     return Path(os.path.normpath(page.parent / link))
 
 
-def menu() -> dict[str, dict[str, Path]]:
-    """Return the pages of each section by their titles."""
-    sections = {}
-    for section in INDEX.read_text("utf-8").split("\n## ")[1:]:
-        heading = section.partition("\n")[0]
-        sections[heading] = {title: resolve(INDEX, link) for title, link in ENTRY.findall(section)}
-    return sections
+def links(text: str) -> dict[str, Path]:
+    """Return the pages that a part of the index lists, by their titles."""
+    return {title: resolve(INDEX, link) for title, link in ENTRY.findall(text)}
+
+
+def menu(text: str, level: int = 2) -> list[dict[str, object]]:
+    """Return the menu for a part of the index. Each heading of the given level begins a submenu."""
+    own, *sections = text.split(f"\n{'#' * level} ")
+    entries: list[dict[str, object]] = [{title: str(page)} for title, page in links(own).items()]
+    for section in sections:
+        entries.append({section.partition("\n")[0]: menu(section, level + 1)})
+    return entries
 
 
 def write(path: Path, text: str) -> None:
@@ -86,11 +91,11 @@ def copy_page(page: Path, pages: Path) -> None:
     write(pages / page, FILE_FENCE.sub(r'```\1 title="\2"', text))
 
 
-def settings(sections: dict[str, dict[str, Path]]) -> dict[str, object]:
+def settings(index: str) -> dict[str, object]:
     return {
         "site_name": "weir",
         "docs_dir": "pages",
-        "nav": [{name: [{title: str(page)} for title, page in pages.items()]} for name, pages in sections.items()],
+        "nav": menu(index),
         "theme": {
             "font": False,  # it would come from the internet
             # The theme remembers a reader's entry. Only the first one follows later changes of the system's mode.
@@ -116,12 +121,10 @@ def settings(sections: dict[str, dict[str, Path]]) -> dict[str, object]:
 
 
 def main(directory: Path) -> None:
-    sections = menu()
-    copy_page(INDEX, directory / "pages")
-    for pages in sections.values():
-        for page in pages.values():
-            copy_page(page, directory / "pages")
-    write(directory / "mkdocs.yml", json.dumps(settings(sections)))
+    index = INDEX.read_text("utf-8")
+    for page in [INDEX, *links(index).values()]:
+        copy_page(page, directory / "pages")
+    write(directory / "mkdocs.yml", json.dumps(settings(index)))
 
 
 if __name__ == "__main__":

@@ -166,14 +166,47 @@ func runOnNodeWithPolicyFile(t *testing.T, blocks []nodetest.CodeBlock) {
 
 func TestExamplesOfTheReadmeWork(t *testing.T) {
 	t.Parallel()
-	_, blocks := nodetest.ReadPage(t, readme)
 	policy := nodetest.Block(t, readme, "limits.yaml")
 	same(t, "the policy of the demo", nodetest.ReadFile(t, "../../examples/limits.yaml"), policy)
 	// A test in tests/clients compiles and runs the program of the client's page.
 	same(t, "the Go middleware", nodetest.Block(t, readme, "first-limit"), nodetest.Block(t, "../../clients/go/README.md", "first-limit"))
-	if n := runExamples(t, oneBy(t, policy), blocks); n == 0 {
-		t.Errorf("%d examples were found", n)
+
+	_, blocks := nodetest.ReadPage(t, readme)
+	blocks = slices.DeleteFunc(blocks, func(b nodetest.CodeBlock) bool { return b.Language != "sh" })
+	if len(blocks) != 1 {
+		t.Fatalf("the README has %d blocks of sh, but this test runs one", len(blocks))
 	}
+	call := example.FindStringSubmatch(blocks[0].Text)
+	if call == nil || call[0] != strings.TrimSpace(blocks[0].Text) {
+		t.Fatalf("cannot test the example\n%s", blocks[0].Text)
+	}
+	c := oneBy(t, policy)
+	answers := strings.Split(nodetest.Block(t, readme, "answers"), "\n\n")
+	same(t, "answers", len(answers), 2)
+	for _, shown := range answers {
+		status, answer := callAs(c, call[2], call[3], call[4])
+		same(t, "status", status, http.StatusOK)
+		compareShortened(t, strings.TrimSpace(answer), strings.ReplaceAll(shown, "\n ", ""))
+	}
+	compareWithCommand(t, c, nodetest.Block(t, readme, "why"))
+}
+
+// compareShortened checks an output against a page's version of it, in which … stands for any text.
+func compareShortened(t *testing.T, output, shown string) {
+	t.Helper()
+	pattern := regexp.MustCompile(` ?… ?`).ReplaceAllLiteralString(regexp.QuoteMeta(strings.TrimSpace(shown)), ".*")
+	if !regexp.MustCompile(`(?s)^` + pattern + `$`).MatchString(output) {
+		t.Errorf("the output is\n%s\nbut the page shows\n%s", output, shown)
+	}
+}
+
+// compareWithCommand runs the command in the first line of a console block against a node. The other lines must be its output.
+func compareWithCommand(t *testing.T, c *nodetest.Cluster, block string) {
+	t.Helper()
+	line, shown, _ := strings.Cut(strings.TrimPrefix(block, "$ weir "), "\n")
+	command := nodetest.Run(t, nil, append(strings.Fields(line), "--admin", c.Nodes[0].Self().Admin)...)
+	command.Wait()
+	compareShortened(t, strings.TrimSpace(command.Stdout.String()), shown)
 }
 
 func TestPoliciesOnPagesAreValid(t *testing.T) {

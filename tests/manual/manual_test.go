@@ -5,11 +5,13 @@ import (
 	"net/http"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"weir/limiter/engine"
 	"weir/node/daemon"
 	"weir/tests/kit/nodetest"
 	"weir/tests/kit/testclock"
@@ -71,9 +73,10 @@ func TestNumbersOfConceptsAreRight(t *testing.T) {
 
 func TestGettingStartedWorks(t *testing.T) {
 	t.Parallel()
-	page, blocks := nodetest.ReadPage(t, startPage)
-	c := oneBy(t, nodetest.Block(t, startPage, "limits.yaml"))
-	same(t, "examples", fmt.Sprint(runExamples(t, c, blocks)), "1")
+	page := nodetest.ReadFile(t, startPage)
+	rules := nodetest.ParsePolicy(t, nodetest.Block(t, startPage, "limits.yaml"))
+	// The page's node runs inside weir proxy, so weir why knows that no request brings a plan.
+	c := nodetest.Start(t, 1, rules, testclock.New(), func(c *daemon.Config) { c.Proxy = &engine.Proxy{} })
 
 	var answers []string
 	for range 4 {
@@ -85,19 +88,20 @@ func TestGettingStartedWorks(t *testing.T) {
 	if !strings.Contains(page, "`Retry-After: 20`") {
 		t.Error("the page names another Retry-After")
 	}
+	compareWithCommand(t, c, nodetest.Block(t, startPage, "why"))
 }
 
-// The clients' tests run the examples of their pages.
-func TestGettingStartedHasTheCodeOfTheClients(t *testing.T) {
+// The clients' tests run the examples of their own pages, so a copy on this page would be untested.
+func TestGettingStartedLeavesTheCodeToTheClients(t *testing.T) {
+	page, blocks := nodetest.ReadPage(t, startPage)
 	for _, language := range []string{"go", "js", "python"} {
-		tested := nodetest.ReadFile(t, "../../clients/"+language+"/README.md")
-		if language == "js" {
-			tested += nodetest.ReadFile(t, docs+"frameworks/javascript.md")
+		if !strings.Contains(page, "](../clients/"+language+"/README.md)") {
+			t.Errorf("the page has no link to the client for %s", language)
 		}
-		for line := range strings.Lines(nodetest.Block(t, startPage, "middleware-"+language)) {
-			if !strings.Contains(tested, "\n"+line) {
-				t.Errorf("the pages for %s lack the line %s", language, line)
-			}
+	}
+	for _, b := range blocks {
+		if !slices.Contains([]string{"bash", "console", "text", "yaml"}, b.Language) {
+			t.Errorf("no test runs this block of %s:\n%s", b.Language, b.Text)
 		}
 	}
 }

@@ -153,7 +153,7 @@ func faultWith(customers, mib int) string {
 
 func TestAdvertisedNumberOfCustomersCausesNoFault(t *testing.T) {
 	for _, c := range []struct{ file, pattern string }{
-		{"scaling.md", `Plan for at most (\S+) customers`},
+		{"scaling.md", `\| reported customers \|.* (\S+) \|\n`},
 		{"kubernetes.md", `size: {customers: (\d+)`},
 		{"deploy/helm/values.yaml", `customers: .* at most (\S+)`},
 		{"deploy/helm/values.schema.json", `"customers": .* at most (\S+)\.`},
