@@ -46,9 +46,10 @@ type test struct{ Package, Test string }
 // event is a line of go test -json.
 type event struct {
 	test
-	Time   time.Time
-	Action string
-	Output string
+	Time       time.Time
+	Action     string
+	Output     string
+	OutputType string // OutputType begins with "error" for the lines of Error and Fatal, but not for those of Log.
 
 	ImportPath  string // of a build's output
 	FailedBuild string // the import path that has failed a package
@@ -64,6 +65,7 @@ type report struct {
 	lastLine time.Time
 
 	output   map[test][]string // of those that have not ended
+	errors   map[test]string   // errors has the part of the output that Error and Fatal have written.
 	builds   map[string]string // the compiler's output by import path
 	passed   int               // without subtests
 	packages int               // that have passed
@@ -72,7 +74,13 @@ type report struct {
 }
 
 func newReport(progress io.Writer) *report {
-	return &report{progress: progress, output: map[test][]string{}, builds: map[string]string{}, skipped: map[string][]string{}}
+	return &report{
+		progress: progress,
+		output:   map[test][]string{},
+		errors:   map[test]string{},
+		builds:   map[string]string{},
+		skipped:  map[string][]string{},
+	}
 }
 
 func (r *report) read(events io.Reader) error {
@@ -98,6 +106,9 @@ func (r *report) add(e event) {
 		}
 		if !strings.HasPrefix(e.Output, "=== ") {
 			r.output[e.test] = append(r.output[e.test], e.Output)
+		}
+		if strings.HasPrefix(e.OutputType, "error") {
+			r.errors[e.test] += e.Output
 		}
 	case "pass":
 		r.pass(e)
@@ -141,7 +152,7 @@ func (r *report) fail(e event) {
 		}
 	}
 	r.show(output)
-	f := failure{e.test, firstMessage(r.builds[e.FailedBuild] + output)}
+	f := failure{e.test, firstMessage(r.builds[e.FailedBuild] + r.errors[e.test] + output)}
 	if f.message != "" || !slices.ContainsFunc(r.failed, f.contains) {
 		r.failed = append(r.failed, f)
 	}

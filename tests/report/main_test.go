@@ -37,7 +37,7 @@ const failing = `
 
 const alone = "    to run it alone: WEIR_TEST_EFFORT=gate go -C p test -tags invariants -count=1 -run "
 
-func TestSummaryHasFirstMessageOfEachFailure(t *testing.T) {
+func TestSummaryHasFirstErrorOfEachFailure(t *testing.T) {
 	t.Setenv(effort.Variable, "gate")
 	for events, want := range map[string]string{
 		`{"Action":"output","Package":"weir/p","Test":"TestA/it's_1.5","Output":"    a_test.go:1: got\n        2\n    a_test.go:2: logs\n"}
@@ -46,6 +46,11 @@ func TestSummaryHasFirstMessageOfEachFailure(t *testing.T) {
 		{"Action":"fail","Package":"weir/p","Test":"TestA"}
 		{"Action":"output","Package":"weir/p","Output":"FAIL\nexit status 1\nFAIL\tweir/p\t1s\n"}
 		{"Action":"fail","Package":"weir/p"}`: "weir/p TestA/it's_1.5\n    a_test.go:1: got\n    2\n" + alone + `'^TestA$/^it'\''s_1\.5$'`,
+
+		`{"Action":"output","Package":"weir/p","Test":"TestA","Output":"    a_test.go:1: a node starts\n"}
+		{"Action":"output","Package":"weir/p","Test":"TestA","Output":"    a_test.go:2: got\n","OutputType":"error"}
+		{"Action":"output","Package":"weir/p","Test":"TestA","Output":"        2\n","OutputType":"error-continue"}
+		{"Action":"fail","Package":"weir/p","Test":"TestA"}`: "weir/p TestA\n    a_test.go:2: got\n    2\n" + alone + "'^TestA$'",
 
 		`{"Action":"build-output","ImportPath":"weir/q","Output":"# weir/q\nq.go:1: undefined: x\n"}
 		{"Action":"fail","Package":"weir/p","FailedBuild":"weir/q"}`: "weir/p\n    q.go:1: undefined: x\n" + alone + "'.'",
