@@ -5,12 +5,14 @@ import "strings"
 // AnyMethod is the method of a route that serves all methods.
 const AnyMethod = "ANY"
 
-// rival identifies a route by its method, and by the path of a route with [AnyMethod] that matches the same requests.
+// A policy can list both "ANY /help/*" and "POST /help/*". The second route is a rival of the first, because it serves the POST
+// requests instead. A rival is identified by its own method, and by the path of the route with [AnyMethod].
 type rival struct{ method, anyPath string }
 
-// findRivals returns the routes that take one method away from a route with [AnyMethod]. It is nil if there is no such route.
+// findRivals indexes the routes that have the same path pattern as a route with [AnyMethod]. The result is nil if no route has
+// that method.
 func findRivals(routes []*Route) map[rival]*Route {
-	anyPaths := make(map[string]string) // by pattern
+	anyPaths := make(map[string]string) // anyPaths maps the pattern of each route with AnyMethod to its path.
 	for _, r := range routes {
 		if r.Method == AnyMethod {
 			anyPaths[r.pattern()] = r.Path
@@ -44,7 +46,8 @@ func (ns *Namespace) routeOfAnyMethod(name string) (*Route, bool) {
 		named = ns.rivals[rival{"GET", route.Path}]
 	}
 	if named != nil {
-		return named, named.Path == route.Path // otherwise its parameters have other names than the request's
+		// A rival with another path has other names for its parameters than the request uses.
+		return named, named.Path == route.Path
 	}
 	return route, true
 }

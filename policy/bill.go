@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// isBill reports whether a customer may be billed by the bucket's count, under a plan that has keyWindow in its key. A full node makes
-// no approximate count for such a key: that may be false, or forget a stranger's refunds, and would then refuse a customer for long.
+// isBill reports whether a customer may be billed by the bucket's count. keyWindow is the window in the count's key, which
+// depends on the plan. A full node never counts such a key approximately: an approximate count can be too high, or lose a refund,
+// and would then refuse the customer for a long time.
 func (b *Bucket) isBill(keyWindow time.Duration) bool {
 	switch {
 	case !b.Report && b.RefundOn == nil:
@@ -17,8 +18,8 @@ func (b *Bucket) isBill(keyWindow time.Duration) bool {
 	return !b.Period.IsZero() || b.IsLongQuota()
 }
 
-// refundsByStatus reports whether RefundOn has a status. A window that only the handler refunds guards a login, so it must keep
-// its limit.
+// refundsByStatus reports whether RefundOn lists an HTTP status. A bucket that only the handler refunds usually guards a login,
+// so it must keep its limit on a full node.
 func (b *Bucket) refundsByStatus() bool {
 	return slices.ContainsFunc(b.RefundOn, func(status string) bool { return status != "handler" })
 }

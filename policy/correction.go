@@ -8,14 +8,14 @@ import (
 	"weir/leaky"
 )
 
-// Statement is what an operator says about the requests of a customer. A rate limit stores only the spent share of its
-// limit, so the limit that those requests bring decides how much one unit is worth.
+// Statement is the plan or the limit that an operator states for a customer's requests. A rate limit stores only the spent
+// fraction of its limit, so a correction needs the limit to know how much one unit is worth.
 type Statement struct {
 	Flags []string // Flags is the customer's plan. It is nil if the operator says nothing about that.
 	Limit *int64   // Limit is the customer's own limit, or nil.
 }
 
-// Handle leads an operator's refund or reset to one counter.
+// Handle has the check through which an operator's refund or reset reaches one counter.
 type Handle struct {
 	// Check reads and changes the counter. Its rule is no ban, because a ban changes no count. Slots are the exception.
 	Check leaky.Check
@@ -42,7 +42,7 @@ func (p *Policy) HandleOf(keys Keys, c *Counter, ip string, said Statement, in A
 		return Handle{Check: check}, nil
 	}
 	end := time.Unix(p.Ends(b, c.Name), 0)
-	if b.Report { // the holder must keep the counter as long as it does after a request
+	if b.Report { // The holder must keep a reported counter as long as it does after a request.
 		end = end.Add(b.Period.Length() + calendar.LongestShift)
 	}
 	check.Fingerprint = c.Name.Fields().Fingerprint
@@ -67,7 +67,7 @@ func (p *Policy) handleOfRate(keys Keys, c *Counter, ip string, said Statement, 
 	}
 	var h Handle
 	planned, ok := p.counterOf(keys, b, req, in)
-	if ok && planned.check.Rule.Bans() { // the units were spent under the limit before the ban
+	if ok && planned.check.Rule.Bans() { // The customer has spent its units under the limit from before the ban.
 		h.LacksLimit = said.Flags == nil && said.Limit == nil
 		in.Overrides = nil
 		planned, ok = p.counterOf(keys, b, req, in)

@@ -13,8 +13,9 @@ import (
 // cutMark is in each value that [shortened] has cut.
 const cutMark = "…"
 
-// shortened returns a param's value for a name. Only a path can bring one above maxValue, which could exceed the size of
-// a record. Its end becomes a hash, so that it stays apart from other customers. The count's key has the whole value.
+// shortened returns a param's value in the form that a name stores. A value from a path can be longer than maxValue, and might
+// not fit into a record. The end of such a value becomes a hash, so that different customers stay apart. The count's key has the
+// whole value.
 func shortened(value string) string {
 	if len(value) <= maxValue {
 		return value
@@ -26,7 +27,7 @@ func shortened(value string) string {
 
 var shortenedEnd = regexp.MustCompile(cutMark + `[0-9a-f]{16}$`)
 
-// IsShortened reports whether a param's value looks like the name of a longer one, which a path can bring.
+// IsShortened reports whether a param's value looks like the result of shortening a longer value from a path.
 func (p *Policy) IsShortened(param, value string) bool {
 	isFull := maxValue-utf8.UTFMax < len(value) && len(value) <= maxValue
 	isInPath := func(r *Route) bool { return r.HasParam(param) }
@@ -41,9 +42,9 @@ func (p *Policy) IsShortened(param, value string) bool {
 	return false
 }
 
-// NameChecker returns a function that reports whether requests can reach a counter that has a name. They cannot if a node
-// with another hash key has written the name: records outlast a change of the secret, but counts do not. The function
-// hashes the readable key again, and accepts a counter whose key is not whole. It is not safe for concurrent use.
+// NameChecker returns a function that reports whether requests can still reach a counter that has a name. Records outlast a
+// change of the cluster's secret, but counts do not, so a name that was written under another secret leads to no count. The
+// function hashes the readable key again, and returns true if that key is incomplete. It is not safe for concurrent use.
 func (p *Policy) NameChecker(keys Keys) func(Counter) bool {
 	var credential string
 	req := &Request{Caller: Caller{Credential: &credential}}
@@ -63,7 +64,7 @@ func (p *Policy) NameChecker(keys Keys) func(Counter) bool {
 			req.Caller.Application = readable.Value(partApplication)
 			credential = readable.Value(partCredential)
 			plan.Route = readable.Value(partRoute)
-			if len(plan.Route) == maxValue { // it may have been cut
+			if len(plan.Route) == maxValue { // The route may have been cut.
 				return true
 			}
 		}
@@ -75,7 +76,7 @@ func (p *Policy) NameChecker(keys Keys) func(Counter) bool {
 		if missing != "" {
 			return true
 		}
-		if len(b.Placeholders) > 0 { // the readable key does not say which of them the request has filled
+		if len(b.Placeholders) > 0 { // The readable key does not show which placeholders the request has filled.
 			return uint32(keys.hashSubject(key[:first])%keys.partitions) == n.Fields().Partition
 		}
 		isInvented := n.Fingerprint()&1 == 1
@@ -83,8 +84,9 @@ func (p *Policy) NameChecker(keys Keys) func(Counter) bool {
 	}
 }
 
-// IsShared reports whether a counter that has a name is the one for everybody: its bucket has an empty key, and no placeholder
-// is filled. An empty readable key does not say that, because a name from before the bucket was reported has one, too.
+// IsShared reports whether a counter that has a name is the single count of all callers: its bucket has an empty key, and no
+// placeholder is filled. An empty readable key does not prove that, because a name from before the bucket was reported has an
+// empty key, too.
 func (c *Counter) IsShared(keys Keys) bool {
 	b := c.Bucket
 	if len(b.Parts()) > 0 {

@@ -16,7 +16,7 @@ import (
 // descriptors, the merged metadata, in which the first descriptor wins, and in quotaModeViolations the indexes of
 // exhausted quotas.
 
-// Descriptor is one of the things that a gateway says about a request, such as its user or its path.
+// Descriptor is one property of a request that a gateway sends in Envoy's protocol, such as its user or its path.
 type Descriptor struct {
 	Entries []Entry
 	Action  leaky.Action // Action is Take, Charge or Refund.
@@ -24,7 +24,7 @@ type Descriptor struct {
 	Own     *leaky.Rule // Own is a result of [Unit.Rule] that replaces the domain's rule with all its settings. It may be nil.
 }
 
-// Entry is a part of a descriptor.
+// Entry is one key of a descriptor, with its value.
 type Entry struct{ Key, Value string }
 
 // label returns the entry as envoyproxy/ratelimit writes it in the names of metrics.
@@ -35,7 +35,7 @@ func (e Entry) label() string {
 	return e.Key + "_" + e.Value
 }
 
-// DescriptorPlan says how a descriptor is decided. If it is zero, no limit applies.
+// DescriptorPlan has the rule and the check that decide a descriptor. The zero value means that no limit applies.
 type DescriptorPlan struct {
 	Rule  *DescriptorRule // Rule is nil if the descriptor has its own limit.
 	Check leaky.Check     // Check is zero if the rule is unlimited.
@@ -44,8 +44,8 @@ type DescriptorPlan struct {
 // Counts reports whether the descriptor has a bucket.
 func (p *DescriptorPlan) Counts() bool { return p.Check.Fingerprint != 0 }
 
-// PlanDescriptors returns a plan for each descriptor of a request. An unknown domain has no limits,
-// not even those that descriptors bring along. The plans know no time, so the limiter applies fixed_windows.
+// PlanDescriptors returns a plan for each descriptor of a request. In an unknown domain no limit applies, not even a descriptor's
+// own. Planning reads no clock, so the limiter applies fixed_windows afterwards.
 func (p *Policy) PlanDescriptors(keys Keys, domain string, descriptors []Descriptor) []DescriptorPlan {
 	plans := make([]DescriptorPlan, len(descriptors))
 	tree, ok := p.Domain(domain)
@@ -76,15 +76,16 @@ func (p *Policy) PlanDescriptors(keys Keys, domain string, descriptors []Descrip
 // ownCheck returns the check of a descriptor whose own limit replaces a rule, which may be nil.
 func (p *Policy) ownCheck(keys Keys, domain string, d *Descriptor, replaced *DescriptorRule) leaky.Check {
 	if replaced != nil && p.formers[replaced.Bucket] == d.Own.Window() {
-		// Avoid the rule's former bucket, which checks of the rule would empty again and again.
+		// The descriptor must not use the rule's former count, because each check of the rule would empty that count.
 		domain += "\x00own"
 	}
 	return keys.descriptorCheck(domain, d, nil, *d.Own, 0)
 }
 
-// descriptorCheck returns the check of a descriptor. matched may be nil.
+// descriptorCheck returns the check of a descriptor. matched is the descriptor's rule, or nil if the descriptor has its own
+// limit.
 //
-// Clients can invent any number of values, so these buckets use the capacity for callers without account.
+// Clients can invent any number of values, so these counts use the capacity for invented keys.
 func (k Keys) descriptorCheck(domain string, d *Descriptor, matched *DescriptorRule, rule leaky.Rule, formerWindow time.Duration) leaky.Check {
 	var room [512]byte
 	key := appendPart(appendPart(room[:0], "descriptor"), domain)
@@ -102,7 +103,7 @@ func (k Keys) descriptorCheck(domain string, d *Descriptor, matched *DescriptorR
 	return check
 }
 
-// LabelOf returns the rule's label with those values of a matching descriptor that metrics are to show.
+// LabelOf returns the rule's label for metrics. It includes those values of a matching descriptor that the rule asks to show.
 func (r *DescriptorRule) LabelOf(entries []Entry) string {
 	parts := make([]string, len(entries))
 	for i, at := len(entries)-1, r; at != nil; i, at = i-1, at.parent {

@@ -15,7 +15,7 @@ import (
 // The built-in policy follows the conventions of a chat API: keyed_by, placeholders in the names of buckets, and
 // special treatment of webhooks. This file turns them into properties that every bucket and route has.
 
-// keying says how a bucket's key treats a request. [keyingOf] derives it once, so that requests need not.
+// keying holds the facts about a bucket's key that each request needs. [keyingOf] derives them once, when the policy is loaded.
 type keying struct {
 	// rank orders a route's buckets for a request that can wait. It is 2 for an enforced bucket with Wait, or else 1 with [ByEmail],
 	// or else 0.
@@ -85,12 +85,13 @@ func shapeOf(name, key string, length time.Duration) uint64 {
 	return binary.BigEndian.Uint64(sum[:])
 }
 
-// linesUp reports whether requests that can wait line up in the bucket.
+// linesUp reports whether the bucket delays requests that can wait, instead of refusing them.
 func (b *Bucket) linesUp() bool { return b.Wait > 0 && !b.Shadow }
 
 const webhookID, webhookToken = "webhook_id", "token"
 
-// hasSecret is Route.hasSecret, also for a request that names buckets instead of a route.
+// hasSecret reports whether the params identify a program by a webhook's ID and token. The route is nil if the request names its
+// buckets.
 func hasSecret(route *Route, params Params) bool {
 	return route != nil && route.hasSecret || route == nil && params[webhookID] != "" && params[webhookToken] != ""
 }

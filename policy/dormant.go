@@ -1,9 +1,9 @@
 package policy
 
-// A node that starts with an invalid file does not know the buckets of that namespace. Their counts and names simply stay.
-// But only the snapshot's note says under which windows and calendars they were counted, and the next snapshot would lose
-// that. So the policy carries that part of the note along, until the file is valid again. It then compares the file with the
-// note, as a start would have.
+// A node that starts with an invalid file does not know the buckets of that namespace. Their counts and names stay untouched. But
+// only the snapshot's note (the result of EncodeWindows) has the windows and calendars under which they were counted, and the
+// next snapshot would lose these. So the policy keeps that part of the note until the file is valid again. It then compares the
+// file with the note, as it would at a start.
 
 import (
 	"maps"
@@ -44,7 +44,7 @@ func (p *Policy) keepDormantWindows(history windowHistory) {
 	}
 }
 
-// appendDormantRecords appends the dormant windows in the format of [Policy.EncodeWindows], one record for each rule.
+// appendDormantRecords appends the dormant windows in the format of [Policy.EncodeWindows], one entry for each rule.
 func (p *Policy) appendDormantRecords(dst []byte) []byte {
 	for _, id := range slices.Sorted(maps.Keys(p.dormant.windows)) {
 		windows := p.dormant.windows[id]
@@ -53,8 +53,8 @@ func (p *Policy) appendDormantRecords(dst []byte) []byte {
 	return dst
 }
 
-// keepDormantCounters remembers those counters of an earlier policy that belong to unavailable namespaces. It returns the
-// others, which the policy can be compared with. The policy must have the calendars of the earlier one.
+// keepDormantCounters remembers the signatures of an earlier policy that belong to unavailable namespaces. It returns the other
+// signatures, with which the caller can compare the policy. The policy must already have the calendars of the earlier one.
 func (p *Policy) keepDormantCounters(earlier []counter, unreported []string) (others []counter) {
 	p.dormant = dormant{windows: p.dormant.windows}
 	for _, c := range earlier {

@@ -13,11 +13,11 @@ import (
 // SMTP allows 254 bytes, which decomposed letters can triple.
 const maxEmail = 1024
 
-// hashEmail returns the hash of an e-mail address, so that nodes do not store addresses.
-// It also hashes other text that is not blank, but the second result is then false.
+// hashEmail returns the hash of an e-mail address, so that nodes do not store addresses. It also hashes any other text that is
+// not blank, but isAddress is then false.
 func hashEmail(text string) (key [sha256.Size]byte, isAddress bool) {
 	text = strings.TrimSpace(text)
-	if text == "" { // as in most requests for a bucket with keyed_by
+	if text == "" { // Most requests for a bucket with keyed_by have no e-mail address.
 		return key, false
 	}
 	at := strings.LastIndexByte(text, '@')

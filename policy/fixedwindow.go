@@ -9,14 +9,14 @@ import (
 // This file counts the descriptors of a domain with fixed windows as envoyproxy/ratelimit does: each count starts
 // again from 0 at every multiple of its unit since 1970. Such a count is a period, so holders need nothing new for it.
 
-// FixedWindowRule returns the rule of a period with the limit and the unit of a descriptor's rule.
+// FixedWindowRule converts a descriptor's rule to the rule of a period with the same limit and length.
 func FixedWindowRule(r leaky.Rule) leaky.Rule {
 	kind, _ := leaky.ChooseKind(leaky.FieldPeriod)
-	rule, _ := leaky.NewRule(kind.Kind, r.Limit(), r.Window()) // the kind accepts all units and limits
+	rule, _ := leaky.NewRule(kind.Kind, r.Limit(), r.Window()) // A period accepts every unit and limit.
 	return rule
 }
 
-// InFixedWindow points the check of a descriptor at the count of the window that contains now.
+// InFixedWindow directs the check of a descriptor to the count of the window that contains now.
 func InFixedWindow(c *leaky.Check, now time.Time) {
 	c.Rule = FixedWindowRule(c.Rule)
 	seconds := int64(c.Rule.Window() / time.Second)

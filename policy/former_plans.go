@@ -19,13 +19,13 @@ import (
 //     unless it has a plan from caller.flags or from an override. Calls that convert nothing take one more round trip
 //     to find the count, and show the waits of the plan under which it was made.
 
-// maxFormerPlans bounds the windows that a bucket remembers, because each costs its requests a peek.
+// maxFormerPlans bounds the former windows that a bucket remembers, because each window costs every request a peek.
 const maxFormerPlans = 4
 
-// plansID stands for a bucket's plans in a [windowHistory].
+// plansID returns the ID under which a [windowHistory] has the windows of a bucket's plans.
 func plansID(b *Bucket) uint64 { return ruleID("plans", b.Name) }
 
-// bucketsThatCarry returns the buckets whose spent share moves to a new window.
+// bucketsThatCarry returns the buckets whose counts carry over to a new window.
 func (p *Policy) bucketsThatCarry() (buckets []*Bucket) {
 	for _, b := range slices.Concat(p.Buckets, p.Globals()) {
 		if b.kind().Carries {
@@ -35,8 +35,8 @@ func (p *Policy) bucketsThatCarry() (buckets []*Bucket) {
 	return buckets
 }
 
-// planWindows returns the windows that the bucket's plans have beside its own, and then those that they had. age is
-// how long the policy has been in force.
+// planWindows returns the windows of the bucket's plans, except for the bucket's own window. The former windows of its plans
+// follow, unless they have drained. age is how long the policy has been in force.
 func (p *Policy) planWindows(b *Bucket, age time.Duration) (windows []time.Duration) {
 	if b.windows != nil {
 		windows = slices.Clone(b.windows[1:])
@@ -49,12 +49,13 @@ func (p *Policy) planWindows(b *Bucket, age time.Duration) (windows []time.Durat
 	return windows
 }
 
-// HasOtherWindows reports whether a spent share of the bucket may lie in the window of another plan, or of an earlier policy.
+// HasOtherWindows reports whether a customer's count may be stored under the window of another plan, or of an earlier policy.
 func (p *Policy) HasOtherWindows(b *Bucket) bool {
 	return p.formers[b.Name] != 0 || len(p.planWindows(b, 0)) > 0
 }
 
-// rememberPlans keeps the windows of the history that no key of the policy has. Call it after setting formers.
+// rememberPlans sets formerPlans to the plans' windows in the history that the policy no longer uses. p.formers must be set
+// first.
 func (p *Policy) rememberPlans(history windowHistory) {
 	p.formerPlans = nil
 	for _, b := range p.bucketsThatCarry() {
@@ -70,7 +71,7 @@ func (p *Policy) rememberPlans(history windowHistory) {
 	}
 }
 
-// appendPlanRecords appends a record for each bucket that has planWindows, see [Policy.EncodeWindows].
+// appendPlanRecords appends an entry in the format of [Policy.EncodeWindows] for each bucket that has planWindows.
 func (p *Policy) appendPlanRecords(dst []byte, age time.Duration) []byte {
 	for _, b := range p.bucketsThatCarry() {
 		if windows := p.planWindows(b, age); len(windows) > 0 {

@@ -7,14 +7,14 @@ import (
 	"weir/internal/clientip"
 )
 
-// ForwardAuth says which proxies may identify the callers of the requests they ask about.
+// ForwardAuth lists the proxies and headers that a node trusts to identify a caller.
 type ForwardAuth struct {
 	From            []netip.Prefix    // From has the networks of the trusted proxies.
 	IdentityHeaders []string          // IdentityHeaders has the trusted headers, in lower case.
 	Params          map[string]string // Params maps a parameter to the trusted header that has its value, in lower case.
 }
 
-// Headers in which proxies identify callers.
+// These are the headers in which proxies identify callers.
 const (
 	HeaderAccount     = "x-weir-account"
 	HeaderCredential  = "x-weir-credential"

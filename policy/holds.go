@@ -10,24 +10,25 @@ import (
 	"weir/leaky"
 )
 
-// This file is the asking node's part of concurrency limits: tickets, and the holds that carry them to a
-// release. Package shard has their words, and package txn frees those of refused takes.
+// A release must free the slot that its take has occupied, whichever node it reaches. So each take gets a ticket, and its answer
+// has a hold that contains the ticket. This file makes and reads holds. Package shard stores the slots, and package txn frees the
+// slots of refused takes.
 
-// A hold is, in hex, the ticket of a take and a tag for each of its buckets of slots.
+// A hold is the ticket of a take, followed by a tag for each of its concurrency limits. It is written in hex.
 const (
 	ticketBytes = 8
 	tagBytes    = 4
-	maxHold     = 16 << 10 // more than a call has checks for
+	maxHold     = 16 << 10 // maxHold is more bytes than the hold of any valid call has.
 )
 
-// isSlots reports whether the rule is that of slots.
+// isSlots reports whether the rule is a concurrency limit.
 func isSlots(rule leaky.Rule) bool { return rule.Traits().Tickets }
 
 // Holds makes and reads holds. It is a keyed hash that all nodes share.
 type Holds func(text string) uint64
 
-// Hold returns the hold of an allowed take, and the time until its first slot frees itself. It is empty if
-// the take occupies none.
+// Hold returns the hold of an allowed take, and the time until its first slot expires. The hold is empty if the take occupies no
+// slot.
 func (h Holds) Hold(checks []leaky.Check) (hold string, lasts time.Duration) {
 	b := make([]byte, ticketBytes, 32)
 	for i := range checks {
@@ -44,7 +45,7 @@ func (h Holds) Hold(checks []leaky.Check) (hold string, lasts time.Duration) {
 	return hex.EncodeToString(b), lasts
 }
 
-// tag ties a ticket to a bucket, without revealing the fingerprint.
+// tag returns a hash that ties a ticket to the count of a check, without revealing the fingerprint.
 func (h Holds) tag(ticket uint64, c *leaky.Check) uint32 {
 	var b [16]byte
 	binary.BigEndian.PutUint64(b[:], ticket)
@@ -71,8 +72,8 @@ func (h Holds) SetTickets(checks []leaky.Check, action leaky.Action, hold string
 	return nil
 }
 
-// redeem gives the ticket of a hold to the checks that it has a tag for. A new policy may have added
-// buckets to the route since the take, or removed some. If both seem so, the hold is another request's.
+// redeem gives the hold's ticket to each check for which the hold has a tag. Since the take, an edit may have added buckets to
+// the route, or removed some. But if a check lacks a tag and a tag lacks a check, the hold probably belongs to another request.
 func (h Holds) redeem(checks []leaky.Check, hold string) error {
 	b, err := hex.DecodeString(hold)
 	if err != nil || len(b) <= ticketBytes || len(b)%tagBytes != 0 || len(hold) > maxHold {

@@ -7,22 +7,21 @@ import (
 	"weir/internal/clientip"
 )
 
-// parseIP returns the same address for all its spellings.
+// parseIP parses an address. All spellings of one address give the same result.
 func parseIP(text string) (addr netip.Addr, ok bool) { return clientip.Parse(text) }
 
-// network returns the first address of the network that contains the address. The length
-// of its prefix depends on the version of IP.
+// network returns the first address of the network that contains addr. The prefix has bits4 bits for IPv4, and bits6 for IPv6.
 func network(addr netip.Addr, bits4, bits6 int) netip.Addr {
 	bits := bits6
 	if addr.Is4() {
 		bits = bits4
 	}
-	prefix, _ := addr.Prefix(bits) // never fails with such lengths
+	prefix, _ := addr.Prefix(bits) // Prefix cannot fail with valid lengths.
 	return prefix.Addr()
 }
 
-// appendCaller appends the identity of the caller to a key: the account and its credential,
-// with a bearer token also the application, or else the address, of IPv6 only a prefix.
+// appendCaller appends the caller's identity to a key. That is the account and its kind of credential, and for a bearer token
+// also the application. Without an account it is the IPv4 address, or the prefix of the IPv6 address.
 func (c *Caller) appendCaller(key []byte, addr netip.Addr, ipv6Prefix int) []byte {
 	if c.Account == "" {
 		key = appendPart(key, "address")
@@ -38,8 +37,8 @@ func (c *Caller) appendCaller(key []byte, addr netip.Addr, ipv6Prefix int) []byt
 	return key
 }
 
-// Owner returns the hash of a caller's account, which does not depend on the credential. Without an
-// account it is that of the address, as [Policy.Caller] returns it.
+// Owner returns the hash of a caller's account, whatever the credential is. Without an account, it returns the hash of the
+// address, like [Policy.Caller].
 func (p *Policy) Owner(k Keys, c *Caller) uint64 {
 	if c.Account != "" {
 		return k.hashSubject(appendPart(appendPart(nil, "account"), c.Account))
@@ -82,7 +81,7 @@ func (k Keys) Subnet(addr netip.Addr) uint64 {
 	return k.hashSubject(KeySubnet.appendAddress(make([]byte, 0, 32), clientip.Unmap(addr)))
 }
 
-// unnamedError says how to name a caller that has neither an account nor a usable address.
+// unnamedError returns the error for a caller that has neither an account nor a usable address.
 func (c *Caller) unnamedError() error {
 	if _, err := netip.ParsePrefix(c.IP); err == nil {
 		return fieldErrorf("caller", "give one address, not a network")

@@ -12,8 +12,8 @@ import (
 	"unicode/utf8"
 )
 
-// File is what one policy file says, with its text. Only the exported fields of Content count, and its buckets and rules
-// have the names that the file gives them.
+// File is the content of one policy file, with its text. Join reads only the exported fields of Content, whose buckets and rules
+// still have their names from the file.
 type File struct {
 	Content Policy
 	Source  []byte
@@ -91,7 +91,7 @@ func (ns *Namespace) declaredBuckets() []*Bucket {
 	return append(slices.Clip(ns.own), ns.Global)
 }
 
-// addBucket gives a bucket the name that operators know, and all that follows from it.
+// addBucket gives a bucket its qualified name, such as shop/user, and derives the fields that depend on the name.
 func (p *Policy) addBucket(ns *Namespace, b *Bucket) {
 	b.namespace = ns.Name
 	b.localName = b.Name
@@ -104,7 +104,7 @@ func (p *Policy) addBucket(ns *Namespace, b *Bucket) {
 	}
 }
 
-// addOperation numbers the rules of an operation, and gives them the names that operators know. Their keys have these names.
+// addOperation numbers the rules of an operation, and gives them their qualified names, which their keys contain.
 func (p *Policy) addOperation(ns *Namespace, o *Operation) {
 	ns.local.operations[o.Name] = o
 	p.all.operations[Qualify(ns.Name, o.Name)] = o
@@ -120,7 +120,7 @@ func (p *Policy) addOperation(ns *Namespace, o *Operation) {
 	}
 }
 
-// indexBuckets notes the names, the costs and the waits of the buckets that the namespace's requests can use.
+// indexBuckets indexes the buckets that the namespace's requests can use, and notes whether any counts cost or delays requests.
 func (ns *Namespace) indexBuckets() {
 	ns.costs = make(map[string]bool)
 	for _, b := range ns.UsableBuckets() {
@@ -135,8 +135,8 @@ func (ns *Namespace) indexBuckets() {
 	}
 }
 
-// quoteNames sets the names of the namespace's buckets in RateLimit fields, which are ASCII strings of RFC 9651. Clients
-// ignore their letter case. The ID replaces other names.
+// quoteNames sets the names that the namespace's buckets have in RateLimit fields. These names are ASCII strings of RFC 9651, and
+// clients ignore their letter case. So a bucket whose name is not ASCII, or not unique, appears under its ID.
 func (ns *Namespace) quoteNames() {
 	count := map[string]int{GlobalBucket: 1}
 	for _, b := range slices.Concat(ns.own, ns.Shared) {

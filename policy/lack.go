@@ -1,7 +1,7 @@
 package policy
 
-// Lack says why a request is invalid if it lacks a value for the key of a limit. Unlike the error, it has only names from the
-// policy.
+// Lack names a value that a limit's key needs and a request lacks. Unlike the request's error, it contains only names from the
+// policy, and no text from the caller.
 type Lack struct {
 	Limit string // Limit is the name of a bucket, or the label of an operation's rule.
 	Field string // Field is what the request lacks, such as caller.account.

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// DefaultLocale is the locale for callers that accept no other.
+// DefaultLocale is the locale for callers that accept none of the other locales.
 const DefaultLocale = "en-US"
 
 // Locales returns the locales of messages. A language without region selects the first of its
@@ -28,7 +28,7 @@ const maxAcceptLanguage = 1024
 // over languages.
 func ChooseLocale(account, acceptLanguage string) string {
 	if account == "" && acceptLanguage == "" {
-		return DefaultLocale // without a search
+		return DefaultLocale // This usual case needs no search.
 	}
 	locales := Locales()
 	if i := indexFold(locales, account); i >= 0 {

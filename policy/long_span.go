@@ -27,13 +27,14 @@ func (p *Policy) LongLimit() string {
 }
 
 func (p *Policy) longLimitOfFiles() string {
-	for _, b := range slices.Concat(p.Buckets, p.Globals(), []*Bucket{p.Global}) { // before [New], only the last has the global bucket
+	// Before [New] has run, only p.Global has the global bucket.
+	for _, b := range slices.Concat(p.Buckets, p.Globals(), []*Bucket{p.Global}) {
 		if b != nil && b.hasLongSpan() {
 			return b.Name
 		}
 	}
 	rules := slices.Clone(p.OperationRules)
-	for _, o := range p.Operations { // before [New], only these have the rules
+	for _, o := range p.Operations { // Before [New] has run, only the operations have the rules.
 		rules = append(rules, o.Rules...)
 	}
 	for _, r := range rules {
@@ -44,8 +45,8 @@ func (p *Policy) longLimitOfFiles() string {
 	return ""
 }
 
-// hasLongSpan reports whether the bucket's window, that of a plan, or a penalty lasts a day or more. The hold of slots does
-// not count, because it only bounds a request.
+// hasLongSpan reports whether the bucket's window, a plan's window or a penalty lasts a day or more. The hold of a concurrency
+// limit does not count, because it only bounds the duration of a request.
 func (b *Bucket) hasLongSpan() bool {
 	if slices.ContainsFunc(b.BlockFor, isLong) {
 		return true

@@ -4,7 +4,7 @@ import (
 	"strings"
 )
 
-// matcher finds the route for a method and a path. Proxies do not know the route's name.
+// matcher finds the route for a method and a path. Proxies need it, because they do not know the route's name.
 type matcher struct {
 	prefixes []prefix           // prefixes has index.php, followed by the prefixes that the policy strips from paths.
 	roots    map[string]*branch // roots has a tree of routes for each method. Each tree also has the routes of AnyMethod.
@@ -13,13 +13,13 @@ type matcher struct {
 	scriptDepth int // scriptDepth is the most segments that a path can have up to a script with a route. It is 0 without such a route.
 }
 
-// AnyVersion stands in a prefix for a segment such as v1.
+// AnyVersion matches a segment such as v1 in a prefix.
 const AnyVersion = "v<digits>"
 
 // prefix holds the segments of a path in [Namespace].StripPrefixes.
 type prefix []string
 
-// branch holds the routes that begin with the same segments.
+// branch is a node in the tree of routes. It holds the routes that begin with the same segments.
 type branch struct {
 	literals   map[string]*branch // literals finds the next branch by the next segment in lower case.
 	parameters []suffixed         // parameters has the branches for a parameter as the next segment, the longest suffix first.
@@ -56,7 +56,7 @@ func newMatcher(prefixes []string, routes []*Route) matcher {
 func (b *branch) plant(route *Route, suffixes map[string]bool) {
 	for segment := range strings.SplitSeq(route.Path[1:], "/") {
 		switch {
-		case segment == "*": // the last one
+		case segment == "*": // A * is always the last segment.
 			if b.rest == nil || route.Method != AnyMethod {
 				b.rest = route
 			}
@@ -75,16 +75,17 @@ func (b *branch) plant(route *Route, suffixes map[string]bool) {
 			b = b.literals[segment]
 		}
 	}
-	if b.route == nil { // routes can differ only by letter case; the first counts
+	if b.route == nil { // Of two routes that differ only by letter case, the first wins.
 		b.route = route
 	}
 }
 
-// find returns the route for the remaining segments, and appends its parameters to values, and
-// then its rest if that has a name. At each segment a literal wins over a parameter, and a
-// parameter over *. Many servers ignore the letter case of literals and a slash at the end. So
-// does find, unless two routes differ only by that slash. It enters no branch twice, so its time
-// is bounded by the policy's size.
+// find returns the route for the remaining segments of a path. It appends the values of the route's parameters to values,
+// followed by the rest of the path if the route names it.
+//
+// At each segment a literal wins over a parameter, and a parameter over *. Like many servers, find ignores the letter case of
+// literals. It also ignores a trailing slash, unless two routes differ only by that slash. It enters no branch twice, so the
+// policy's size bounds its time.
 func (b *branch) find(segments, values []string) (*Route, []string) {
 	if len(segments) == 0 {
 		if slash := b.literals[""]; b.route == nil && slash != nil {
@@ -135,8 +136,8 @@ func (m *matcher) find(method string, segments []string) (route *Route, values [
 	return route, values, stripped
 }
 
-// findStripped returns the route for a path without the prefixes that it begins with. A prefix
-// remains if a route has it, or if no route matches without it.
+// findStripped returns the route for a path after removing the prefixes with which the path begins. A prefix stays if a route
+// contains it, or if no route matches without it.
 func (b *branch) findStripped(segments []string, prefixes []prefix) (route *Route, values []string, stripped int) {
 	for i, p := range prefixes {
 		if !p.begins(segments) {
@@ -149,7 +150,7 @@ func (b *branch) findStripped(segments []string, prefixes []prefix) (route *Rout
 		}
 		rest := segments[len(p):]
 		if len(rest) == 0 {
-			rest = []string{""} // /api is / there
+			rest = []string{""} // Without its prefix, /api becomes /.
 		}
 		if route, values, stripped := b.findStripped(rest, prefixes[i+1:]); route != nil {
 			return route, values, len(p) + stripped

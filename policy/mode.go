@@ -1,9 +1,9 @@
 package policy
 
-// In order, a request that one bucket refuses has spent units in those before it. That must not cost a customer its long
-// quota, or a caller's colleagues their shared bucket. So a policy without a mode spares such buckets: it decides their
-// requests in mode all. But a bucket that punishes retries only works if it also counts refused requests. Such a bucket
-// therefore counts first, in order, and mode all applies to the rest of the route.
+// Buckets normally count in order, so a refused request has already spent units in the buckets before the refusing one. That must
+// not use up a customer's long quota, or a bucket that the caller shares with colleagues. So a policy without a mode spares such
+// buckets: it decides their requests in mode all. But a bucket that punishes retries only works if it also counts refused
+// requests. Such a bucket therefore counts first, in order, and mode all applies to the rest of the route.
 
 import (
 	"slices"
@@ -11,8 +11,8 @@ import (
 	"weir/leaky"
 )
 
-// isSpared reports whether a policy without a mode lets no refused request spend units of the bucket. A bucket in shadow
-// mode is never spared, because trying it out must change no answer. Slots return after a refusal anyway.
+// isSpared reports whether refused requests spend nothing in the bucket, if the policy has no mode. A bucket in shadow mode is
+// never spared, because it must not change any answer. Slots need no sparing, because a refusal frees them.
 func (b *Bucket) isSpared() bool {
 	switch {
 	case b.Shadow:
@@ -33,8 +33,8 @@ func (ns *Namespace) punishes(b *Bucket) bool {
 	return b.BlockFor != nil || b == ns.Global && ns.RevokesSessions
 }
 
-// ReorderSpared moves the spared buckets behind each bucket that punishes and is not the last one. That bucket can then count
-// the requests that a later one refuses.
+// ReorderSpared moves spared buckets behind the punishing ones, so that a punishing bucket also counts the requests that a later
+// bucket refuses. A punishing bucket that no enforced bucket follows stays where it is.
 func (ns *Namespace) ReorderSpared(buckets []*Bucket) {
 	if !ns.DefaultMode {
 		return

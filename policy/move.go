@@ -1,6 +1,6 @@
 package policy
 
-// The name of a count has its namespace, so a limit that moves between default.yaml and another file begins anew.
+// A count's key contains its namespace. So if a limit moves between default.yaml and another file, its counts start again from 0.
 
 import (
 	"fmt"
@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// moved returns the counters that an edit has moved between default.yaml and another file. It takes the counters before and
-// after the edit, by their names.
+// moved returns the limits that an edit has moved between default.yaml and another file. had and has are the signatures before
+// and after the edit, by name.
 func moved(had, has map[string][]counter) (changes []counterChange) {
 	for own, inDefault := range replacing(has, had) {
 		changes = append(changes, moveOf(inDefault, own))
@@ -26,9 +26,9 @@ func moveOf(before, after counter) counterChange {
 	return counterChange{before, after, fmt.Sprintf("it is in another file than %q, whose counts do not carry over", before.Name)}
 }
 
-// replacing compares the counters of two policies. It yields each counter of a namespace that only the first policy has, with the
-// counter in the other policy's default.yaml that stands in its place. A counter stands in if it has the same name in its file, and
-// either the first policy lacks it, or the namespace shares it.
+// replacing compares the signatures of two policies. It yields each limit of a namespace that only the first policy has, together
+// with its counterpart in the other policy's default.yaml. The counterpart has the same name in its file, and either the first
+// policy lacks it, or the namespace shares it.
 func replacing(one, other map[string][]counter) iter.Seq2[counter, counter] {
 	return func(yield func(own, inDefault counter) bool) {
 		for _, name := range slices.Sorted(maps.Keys(one)) {

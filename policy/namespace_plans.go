@@ -11,7 +11,7 @@ import (
 	"weir/internal/records/override"
 )
 
-// separatePlans tells each bucket which flags its file names.
+// separatePlans gives each bucket the set of flags that its file names.
 func (p *Policy) separatePlans() {
 	for ns := range p.Namespaces() {
 		flags := make(map[string]bool)
@@ -31,7 +31,7 @@ func (b *Bucket) SkipsPlan(flags []string) bool {
 	return b.flagsOfFile != nil && len(flags) > 0 && !slices.ContainsFunc(flags, b.fileNames)
 }
 
-// withoutSkippedPlans returns a subject's terms, whose latest plan the bucket does not skip.
+// withoutSkippedPlans removes the latest plans from a subject's terms, until it reaches a plan that the bucket does not skip.
 func (b *Bucket) withoutSkippedPlans(t *override.Terms) *override.Terms {
 	anyFlag := func(string) bool { return true }
 	for b.flagsOfFile != nil && t.AnyFlag(anyFlag) && !t.AnyFlag(b.fileNames) {
@@ -40,7 +40,7 @@ func (b *Bucket) withoutSkippedPlans(t *override.Terms) *override.Terms {
 	return t
 }
 
-// plan returns the terms that have set the plan in a bucket last, or nil.
+// plan returns the terms with the most recently set plan that applies in a bucket, or nil.
 func (ts terms) plan(b *Bucket) (found *override.Terms, from override.Origin) {
 	for _, t := range ts {
 		t = b.withoutSkippedPlans(t)

@@ -13,13 +13,13 @@ import (
 type Action uint8
 
 const (
-	Take    Action = iota // starts the operation if no rule refuses
-	Peek                  // asks whether a take would succeed
-	Succeed               // reports success, which clears some rules
-	Fail                  // reports a failure, which lockouts count
-	Issue                 // starts the wait of rules with the kind after_issue
-	Impose                // starts the delay of rules with the kind imposed
-	Reset                 // empties all buckets of the subject
+	Take    Action = iota // Take starts the operation if no rule refuses.
+	Peek                  // Peek asks whether a take would succeed.
+	Succeed               // Succeed reports a success, which clears some rules.
+	Fail                  // Fail reports a failure, which lockouts count.
+	Issue                 // Issue starts the wait of rules with the kind after_issue.
+	Impose                // Impose starts the delay of rules with the kind imposed.
+	Reset                 // Reset empties all counts of the subject.
 )
 
 // String returns the word in requests.
@@ -65,7 +65,7 @@ type OperationPlan struct {
 	Lack     Lack        // Lack is set with an error whose cause is a missing value for a key.
 }
 
-// RuleCheck is a rule, and the check of its bucket.
+// RuleCheck pairs a rule with the check of its count.
 type RuleCheck struct {
 	Rule  *OperationRule
 	Check leaky.Check
@@ -130,7 +130,7 @@ func parseDelay(action Action, text string) (time.Duration, error) {
 	return delay, nil
 }
 
-// checkSubject checks the members of a subject that are no keys.
+// checkSubject validates the fields of a subject that are not parts of a key.
 func (o *Operation) checkSubject(s *Subject) error {
 	var paths []string
 	for _, rule := range o.Rules {
@@ -167,11 +167,12 @@ type operationPlanner struct {
 func (p *operationPlanner) checks(rules []*OperationRule) ([]RuleCheck, error) {
 	var checks []RuleCheck
 	var missing []string
-	needsOne := p.action == Reset || p.action == Impose // of the rules, not all
+	// These actions need the key of at least one rule. The others need the keys of all rules that are not optional.
+	needsOne := p.action == Reset || p.action == Impose
 	for _, rule := range rules {
 		if field := p.missing(rule); field != "" {
 			if p.action == Reset && rule.SlowMode && rule.Key[0] != KeyParam && p.subject.value(rule.Key[0]) != "" {
-				continue // API servers reset a channel when its interval changes, which gives it new buckets anyway
+				continue // API servers reset a channel when its interval changes, which gives the channel new counts anyway.
 			}
 			if needsOne && len(rules) == 1 || !needsOne && !rule.Optional {
 				p.lack = Lack{rule.Label, field}
@@ -244,7 +245,8 @@ func (p *operationPlanner) check(rule *OperationRule) (leaky.Check, error) {
 	if p.action == Take || p.action == Peek {
 		check.PeekOnly = rule.Kind == LockoutRule || rule.Kind == AfterIssue || rule.Kind == Imposed
 	}
-	// These rules are valid, because their windows are. Without slow mode, the check is dropped.
+	// NewRule cannot fail for a valid window. If the channel has no slow mode, the window is 0, but the caller then drops the
+	// check.
 	switch {
 	case p.action == Impose:
 		check.Rule, _ = leaky.NewRule(leaky.CooldownStart, 1, p.delay)
@@ -262,9 +264,9 @@ func (p *operationPlanner) key(rule *OperationRule, window time.Duration) (first
 	key = appendPart(nil, "allowance")
 	kind := rule.Kind.Leaky()
 	if kind == leaky.CooldownStart {
-		kind = leaky.Cooldown // they share a bucket
+		kind = leaky.Cooldown // Both kinds use the same count.
 	}
-	key = append(key, byte(kind)) // other kinds read a bucket's state differently
+	key = append(key, byte(kind)) // Each kind reads a count's word differently, so kinds must not share one.
 	if rule.Counter != "" {
 		key = appendPart(append(key, 1), rule.Counter)
 	} else {

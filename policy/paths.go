@@ -52,13 +52,13 @@ type match struct {
 type habits uint8
 
 const (
-	splitAtSlash     habits = 1 << iota // an encoded slash separates segments: WSGI, ASGI, PHP, nginx
-	splitAtBackslash                    // so does a backslash, encoded or not: IIS, URL parsers
-	dropParams                          // a segment ends at a semicolon: servlet containers
-	dropParamsFirst                     // the same, but before decoding
-	endAtSemicolon                      // the path ends at a semicolon: Fastify
-	clean                               // resolve . and .., and join slashes: most servers
-	skipHost                            // two slashes at the start precede a host: URL parsers
+	splitAtSlash     habits = 1 << iota // splitAtSlash: WSGI, ASGI, PHP and nginx split segments at an encoded slash.
+	splitAtBackslash                    // splitAtBackslash: IIS and URL parsers split at a backslash, encoded or not.
+	dropParams                          // dropParams: servlet containers end a segment at a semicolon.
+	dropParamsFirst                     // dropParamsFirst is dropParams before decoding.
+	endAtSemicolon                      // endAtSemicolon: Fastify ends the path at a semicolon.
+	clean                               // clean: most servers resolve . and .., and join slashes.
+	skipHost                            // skipHost: URL parsers read a host after two leading slashes.
 	allHabits        = 1<<iota - 1
 )
 
@@ -79,12 +79,12 @@ func IsPathError(err error) bool { return err == errPath || err == errAmbiguous 
 // route comes first.
 func (ns *Namespace) appendMatches(dst []match, method, target string) ([]match, error) {
 	path, _, _ := strings.Cut(target, "?")
-	if path == "*" { // OPTIONS for the whole server
+	if path == "*" { // OPTIONS * asks about the whole server.
 		return append(dst, match{}), nil
 	}
 	method = strings.ToUpper(method)
 	if segments, ok := splitPlain(make([]string, 0, 8), path); ok {
-		if strings.Contains(path, ".") { // it may name a script or a format
+		if strings.Contains(path, ".") { // A path with a dot may name a script or a format.
 			return ns.matcher.appendMatches(dst, method, segments), nil
 		}
 		route, values, _ := ns.matcher.find(method, segments)
@@ -96,7 +96,7 @@ func (ns *Namespace) appendMatches(dst []match, method, target string) ([]match,
 	}
 	relevant, length := habitsFor(segments)
 	if relevant != 0 && length > MaxSegments {
-		return dst, errAmbiguous // no route is that long, and each combination takes time
+		return dst, errAmbiguous // No route is that long, and each combination of habits takes time.
 	}
 	for h := range habits(allHabits + 1) {
 		if h&^relevant == 0 {
@@ -104,7 +104,7 @@ func (ns *Namespace) appendMatches(dst []match, method, target string) ([]match,
 		}
 	}
 	dst = ns.matcher.appendEncodedFormat(dst, method, path)
-	if last := len(segments) - 1; segments[last] == "/" { // to Go's ServeMux, a slash at the end
+	if last := len(segments) - 1; segments[last] == "/" { // Go's ServeMux reads a final %2F as a trailing slash.
 		segments[last] = ""
 		dst = ns.matcher.appendMatches(dst, method, segments)
 	}
@@ -216,7 +216,7 @@ func (h habits) tidy(parts []string) []string {
 	if h&clean == 0 {
 		return parts
 	}
-	tidy, open := parts[:0], true // open if the path ends with a slash
+	tidy, open := parts[:0], true // open is true if the path ends with a slash.
 	for _, part := range parts {
 		open = part == "" || part == "." || part == ".."
 		if part == ".." {
@@ -233,7 +233,7 @@ func (h habits) tidy(parts []string) []string {
 
 // appendMatches appends the routes for these segments that dst does not have yet.
 func (m *matcher) appendMatches(dst []match, method string, segments []string) []match {
-	dst = m.appendScripts(dst, method, segments) // first, because an answer names the last route
+	dst = m.appendScripts(dst, method, segments) // Scripts come first, because an answer names the last route.
 	route, values, _ := m.find(method, segments)
 	dst = appendNew(dst, route, values)
 	if route != nil && route.endsWithLiteral() {
@@ -261,7 +261,7 @@ func (m *matcher) appendEncodedFormat(dst []match, method, path string) []match 
 	if dot <= strings.LastIndexByte(path, '/')+1 || !strings.Contains(strings.ToUpper(path[dot:]), "%2E") {
 		return dst
 	}
-	segments, _ := decodePath(path[:dot]) // valid, because no escape or character contains a dot
+	segments, _ := decodePath(path[:dot]) // The shorter path is valid, too, because the cut at a dot splits no escape or character.
 	if route, values, _ := m.find(method, clean.read(segments)); route != nil && route.endsWithLiteral() {
 		return appendNew(dst, route, values)
 	}
@@ -273,7 +273,7 @@ func (r *Route) endsWithLiteral() bool {
 	return !strings.HasPrefix(last, ":") && last != "*"
 }
 
-// lastSegment ignores a slash at the end.
+// lastSegment returns the last segment of the route's path, and ignores a trailing slash.
 func (r *Route) lastSegment() string {
 	path := strings.TrimSuffix(r.Path, "/")
 	return path[strings.LastIndexByte(path, '/')+1:]
@@ -309,8 +309,8 @@ func withoutMatrix(segment string) string {
 	return cmp.Or(kept, segment)
 }
 
-// restValue returns the value of the parameter for the rest of a path. An empty rest is "/", because an
-// empty value counts as missing. A rest that no request could send is its hash, as clients send it.
+// restValue returns the value of the parameter that takes the rest of a path. An empty rest becomes "/", because an empty value
+// counts as missing. A rest that is too long for a param becomes its hash, as it does in the clients.
 func restValue(rest string) string {
 	if strings.Contains(rest, ";") {
 		segments := strings.Split(rest, "/")

@@ -7,7 +7,7 @@ import (
 	"weir/leaky"
 )
 
-// The life of a penalty:
+// A penalty begins, lasts and ends as follows:
 //
 //   - A penalty starts with a take that finds too few units, or with a charge beyond the limit. A ban, a take whose
 //     cost exceeds the whole limit, a peek and a failure of weir start none. So a peek at an exhausted bucket shows
@@ -24,8 +24,8 @@ import (
 // anyWindow stands for the window in the key of a penalty. No bucket's key has it, see [leaky.Traits.KeyWindow].
 const anyWindow = 2
 
-// penalty returns the penalty of a check that has no period yet. It lasts as long as the count does, so it must not depend
-// on a window whose share can move. The key is invalid afterwards.
+// penalty returns the penalty for a check that is not yet bound to a period. A penalty must outlast a change of the window if the
+// count does, so the key of such a penalty has no window. penalty may overwrite the window in key.
 func (k Keys) penalty(b *Bucket, check *leaky.Check, key []byte) *leaky.Penalty {
 	if !b.kind().Carries {
 		return b.penalty(check.Fingerprint)

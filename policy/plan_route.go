@@ -33,7 +33,8 @@ func (ns *Namespace) planRequest(plan *Plan, keys Keys, req *Request) error {
 		plan.Params = plan.arrival.PathParams
 	}
 	name := req.Route
-	if path, isConnect := strings.CutPrefix(name, "CONNECT "); isConnect { // see matcher.find
+	// CONNECT opens a WebSocket over HTTP/2, so it counts as GET.
+	if path, isConnect := strings.CutPrefix(name, "CONNECT "); isConnect {
 		name = "GET " + path
 	}
 	route, ok := ns.Route(name)
@@ -50,8 +51,8 @@ func (ns *Namespace) planRequest(plan *Plan, keys Keys, req *Request) error {
 	return ns.planRoute(plan, keys, req, route)
 }
 
-// planTarget adds the checks of a request that a proxy has seen, see [Arrival]. It sets the route of the request, and
-// adds the parameters of the path, which replace others of the same name.
+// planTarget adds the checks of a request that a proxy describes by its method and target. It sets the request's route, and adds
+// the parameters of the path, which replace others of the same name.
 func (ns *Namespace) planTarget(plan *Plan, keys Keys, req *Request, method, target string) error {
 	var err error
 	if plan.matches, err = ns.appendMatches(plan.matches, method, target); err != nil {
@@ -60,7 +61,7 @@ func (ns *Namespace) planTarget(plan *Plan, keys Keys, req *Request, method, tar
 	if err := req.Caller.check(plan.names.credentials); err != nil {
 		return err
 	}
-	if req.Route != "" { // set by an earlier call, with the parameters of another path
+	if req.Route != "" { // An earlier call has set Route, and the parameters of another path.
 		req.Params = nil
 	}
 	if err := firstError(req.Params, checkParam); err != nil {
@@ -99,7 +100,7 @@ func (ns *Namespace) planRequestPath(plan *Plan, keys Keys, req *Request) (err e
 		if ns.Fallback == nil && plan.matches[len(plan.matches)-1].route == nil && !req.hasReceipts() {
 			return fieldErrorf("route", "no route matches the path%s", cmp.Or(ns.builtInHint(), `; add one to the policy, or "*" for all others`))
 		}
-		for _, m := range plan.matches { // the API server may know a better value, such as the ID for a name
+		for _, m := range plan.matches { // The API server may know a better value than the path, such as the ID for a name.
 			for name, value := range req.Params {
 				if m.params != nil && value != "" {
 					m.params[name] = value
@@ -114,8 +115,8 @@ func (ns *Namespace) planRequestPath(plan *Plan, keys Keys, req *Request) (err e
 	return err
 }
 
-// unlisted returns the route for a name that the policy does not list. Before the fallback it tries the
-// routes that would match the name as a path, so that their limits apply however parameters are spelt.
+// unlisted returns the route for a name that the policy does not list. Before it resorts to the fallback, it matches the name as
+// a path. So a route's limits apply however a framework spells its parameters.
 func (ns *Namespace) unlisted(plan *Plan, req *Request) (*Route, error) {
 	if ns.Fallback == nil {
 		return nil, fieldErrorf("route", "unknown route %.120q%s", req.Route, ns.builtInHint())
@@ -157,8 +158,8 @@ func (ns *Namespace) unlisted(plan *Plan, req *Request) (*Route, error) {
 	return route, nil
 }
 
-// fillPattern appends the segments of a pattern, with values in place of parameters. Parameters without
-// a value remain, and are also appended to unfilled. The patterns of Django and Laravel lack the first slash.
+// fillPattern appends the segments of a framework's route pattern, with values in place of parameters. A parameter without a
+// value stays as it is, and is also appended to unfilled. The first slash is optional, because Django and Laravel omit it.
 func (m *matcher) fillPattern(segments, unfilled []string, pattern string, params map[string]string) (_, _ []string) {
 	for segment := range strings.SplitSeq(strings.TrimPrefix(pattern, "/"), "/") {
 		switch name := paramName(segment); {
@@ -201,8 +202,8 @@ func (ns *Namespace) builtInHint() string {
 		"and start weir with --policy"
 }
 
-// withParams returns the parameters of the path together with the other ones of the request. A value that
-// the request has for the rest of the path wins.
+// withParams merges the request's params into the parameters of the path. The path's values win, except for the parameter that
+// takes the rest of the path.
 func (m *match) withParams(params map[string]string) map[string]string {
 	if m.params == nil {
 		return params
@@ -216,8 +217,8 @@ func (m *match) withParams(params map[string]string) map[string]string {
 	return m.params
 }
 
-// dropRepeated drops each check, from that index on, that repeats a check before the index. The higher cost counts, so that no spelling
-// of a path makes a route cheaper.
+// dropRepeated drops each check from the index from on that repeats a check before that index. The higher of the two costs
+// counts, so that no spelling of a path makes a route cheaper.
 func (p *Plan) dropRepeated(from int) {
 	kept := from
 	for i := from; i < len(p.Checks); i++ {

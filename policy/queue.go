@@ -13,19 +13,19 @@ import (
 	"weir/leaky"
 )
 
-// Without the field queue, so many requests may wait for each slot, and for all slots of a count.
+// These constants size the queue of a bucket that lacks the field queue. mostWaitersByDefault bounds the waiters of one count.
 const (
 	defaultWaitersPerSlot = 10
 	mostWaitersByDefault  = 1000
 )
 
-// Seconds is a duration that JSON has as a number of seconds. It keeps whole milliseconds.
+// Seconds is a duration that JSON writes as a number of seconds. Its precision is one millisecond.
 type Seconds time.Duration
 
 // ErrSeconds is the error for a JSON value that is no [Seconds].
 var ErrSeconds = errors.New("a number of seconds from 0 on is wanted, such as 1.25")
 
-// ParseSeconds reads a JSON number. It cuts a duration that is longer than any wait.
+// ParseSeconds parses a JSON number. It caps the result at the longest possible wait.
 func ParseSeconds(number string) (Seconds, error) {
 	seconds, err := strconv.ParseFloat(number, 64)
 	if err != nil || seconds < 0 {
@@ -98,14 +98,14 @@ func (p *Plan) joinQueues(req *Request) {
 		p.Leading = 0
 		p.Queued = append(p.Queued, i)
 		c.Queuing.Waited = waited
-		if req.CanWait && waited < b.SlotWait { // otherwise this is its last try
+		if req.CanWait && waited < b.SlotWait { // Without a Length, this ask is the request's last try.
 			c.Queuing.Length = b.queueLength(c.Rule.Limit())
 		}
 	}
 	slices.SortFunc(p.Queued, func(i, j int) int { return compareQueues(p.Buckets[i], p.Buckets[j]) })
 }
 
-// HasQueue reports whether requests can wait for the bucket's slots. Shadow mode delays nobody.
+// HasQueue reports whether requests can wait for the bucket's slots. A bucket in shadow mode delays no request.
 func (b *Bucket) HasQueue() bool { return b.SlotWait > 0 && !b.Shadow }
 
 // queueLength returns how many requests with this limit may wait for the slots of one count.
@@ -113,9 +113,9 @@ func (b *Bucket) queueLength(limit int64) int32 {
 	return int32(cmp.Or(b.Queue, min(defaultWaitersPerSlot*limit, mostWaitersByDefault)))
 }
 
-// compareQueues gives the order in which a request passes the queues of its buckets. It joins one only when its turn has
-// come in those before. A caller's own queue comes first, so the caller has no more places in a shared queue than it has
-// slots of its own. The order is the same for all routes and plans, so that no two requests wait for each other.
+// compareQueues gives the order in which a request passes the queues of its buckets. The request joins a queue only when it has
+// reached the front of all earlier ones. A caller's own queue comes first, so the caller has no more places in a shared queue
+// than it has slots of its own. The order is the same for all routes and plans, so that no two requests wait for each other.
 func compareQueues(a, b *Bucket) int {
 	return cmp.Or(cmp.Compare(a.breadth(), b.breadth()), cmp.Compare(a.Limit(), b.Limit()), cmp.Compare(a.Index, b.Index))
 }

@@ -1,13 +1,13 @@
 package policy
 
-// A receipt says what a take has spent in a bucket with refund_on. Its refund repeats it, so an edit of the
-// cost or the limit in between changes nothing. The refund needs the policy only to find the count.
+// A receipt states what a take has spent in a bucket with refund_on. The refund sends the receipt back, so an edit of the cost or
+// the limit in between changes nothing. The refund needs the policy only to find the count.
 //
-// The text is base64url of one share, or of several for a path that counts in several routes:
+// The text is the base64url of one spending, or of several if the path counts in several routes:
 //
 //	count (8 bytes), units, limit, window, key window (varints)
 //
-// It is not signed, because whoever may send it may also refund any cost.
+// A receipt is not signed, because a client that may send one may also refund any cost.
 
 import (
 	"encoding/base64"
@@ -18,9 +18,10 @@ import (
 	"weir/leaky"
 )
 
-const maxReceipt = 1024 // bytes
+// maxReceipt is the greatest length of a receipt, in bytes.
+const maxReceipt = 1024
 
-// share is what a take has spent in one count.
+// A share is what a take has spent in one count.
 type share struct {
 	bucket *Bucket // bucket is nil in a share that was read from a receipt.
 	count  uint64  // count identifies the count by its [Keys.countID].
@@ -31,8 +32,8 @@ type share struct {
 	window, keyWindow time.Duration
 }
 
-// countID returns a hash that stays as long as a count does: through a new window if the count moves there, but not
-// through a new kind or key. The key ends with its window, which is invalid afterwards.
+// countID returns a hash that identifies a count for its whole life. The hash survives a new window if the count carries over to
+// it, but not a new kind or key. The key must end with its window, which countID overwrites.
 func (k Keys) countID(b *Bucket, key []byte, invented bool, keyWindow time.Duration) uint64 {
 	if b.kind().Carries {
 		keyWindow = 0
@@ -41,7 +42,7 @@ func (k Keys) countID(b *Bucket, key []byte, invented bool, keyWindow time.Durat
 	return k.fingerprint(append(key, b.kind().Field.String()...), invented)
 }
 
-// shareIn returns the plan's share in a count, or nil.
+// shareIn returns the plan's spending in a count, or nil.
 func (p *Plan) shareIn(count uint64) *share {
 	if at := slices.IndexFunc(p.shares, func(s share) bool { return s.count == count }); at >= 0 {
 		return &p.shares[at]
@@ -55,7 +56,8 @@ func (p *Plan) noteShare(b *Bucket, count uint64, units int64, chosen *choice) {
 		s.units = max(s.units, units)
 		return
 	}
-	s := share{bucket: b, count: count, units: units, limit: max(chosen.Limit(), 1)} // shadow mode may count under a ban
+	// A bucket in shadow mode counts even with a limit of 0.
+	s := share{bucket: b, count: count, units: units, limit: max(chosen.Limit(), 1)}
 	if b.kind().Drains {
 		s.window = chosen.Window()
 		s.keyWindow = chosen.keyWindow
@@ -78,7 +80,7 @@ func (p *Plan) Receipt(b *Bucket) string {
 	return string(base64.RawURLEncoding.AppendEncode(make([]byte, 0, 64), raw))
 }
 
-// appendShares appends the shares of a receipt, and reports whether it is valid.
+// appendShares appends the spendings in a receipt, and reports whether the receipt is valid.
 func appendShares(dst []share, receipt string) (_ []share, ok bool) {
 	if len(receipt) > maxReceipt {
 		return dst, false

@@ -9,18 +9,18 @@ import (
 	"weir/internal/calendar"
 )
 
-// Refill says that an edit makes a bucket or a rule begin anew, so that callers have its whole limit again.
+// Refill describes an edit that makes the counts of a bucket or a rule start again from 0, so that callers regain its whole
+// limit.
 type Refill struct {
 	Bucket string // Bucket is the name of a bucket, or the label of a rule.
 	Reason string // Reason is a text such as "its key has changed from [caller] to [ip]".
 }
 
-// Refills returns the buckets and rules that do not keep the counts of the policy before, see
-// [Policy.After]. After [Policy.AfterWindows] it knows only of periods and long quotas. It leaves out
-// what is merely added or removed.
+// Refills returns the buckets and rules that do not keep their counts from the earlier policy of [Policy.After]. After
+// [Policy.AfterWindows], it covers only periods and long quotas. It leaves out limits that are merely added or removed.
 func (p *Policy) Refills() []Refill { return p.refills }
 
-// noteChanges sets the refills and replacements that follow from changed counters. calendars are those of the policy before.
+// noteChanges sets the refills and replacements that follow from changed signatures. calendars belongs to the earlier policy.
 func (p *Policy) noteChanges(changes []counterChange, calendars calendar.Book) {
 	p.refills = nil
 	for _, change := range changes {
@@ -29,13 +29,13 @@ func (p *Policy) noteChanges(changes []counterChange, calendars calendar.Book) {
 	p.replacements = replacementsAmong(changes, calendars)
 }
 
-// counterChange says why a counter does not find the counts of the one that it replaces.
+// counterChange explains why a limit does not find the counts of the limit that it replaces.
 type counterChange struct {
 	before, after counter
 	reason        string
 }
 
-// compareCounters returns the counters that begin anew after an edit.
+// compareCounters returns the limits whose counts start again after an edit.
 func compareCounters(before, after []counter) (changes []counterChange) {
 	had, has := byName(before), byName(after)
 	var added []counter
@@ -59,7 +59,7 @@ func compareCounters(before, after []counter) (changes []counterChange) {
 	return slices.Concat(changes, moves, renamed(slices.DeleteFunc(removed, isMoved), slices.DeleteFunc(added, isMoved)))
 }
 
-// byName indexes counters. Two rules of a domain can have the same name.
+// byName indexes signatures by name. A name can have several, because two rules of a domain can have the same name.
 func byName(counters []counter) map[string][]counter {
 	index := make(map[string][]counter, len(counters))
 	for _, c := range counters {
@@ -68,9 +68,9 @@ func byName(counters []counter) map[string][]counter {
 	return index
 }
 
-// renamed returns the added counters that replace removed ones. A policy does not say which
-// those are. So it pairs counters that differ in nothing but their names, then those of the same kind, and
-// then long quotas with the same key. Both must be in the same namespace, unless they differ in nothing but their files.
+// renamed returns the added limits that replace removed ones. A policy does not declare renames, so renamed guesses them in four
+// passes. It pairs signatures that differ only by name, then signatures of the same kind, and then long quotas with the same key,
+// each within one namespace. Last, it pairs signatures that differ only by their file.
 func renamed(removed, added []counter) (changes []counterChange) {
 	for _, traits := range []func(counter) counter{
 		func(c counter) counter { c.Name, c.Period, c.SharedBy = "", "", ""; return c },
@@ -88,7 +88,7 @@ func renamed(removed, added []counter) (changes []counterChange) {
 				continue
 			}
 			candidates[traits(c)], paired[c.Name], paired[olds[0].Name] = olds[1:], true, true
-			if c.shared == "" || c.difference(olds[0]) != "" { // a shared counter has a name of its own
+			if c.shared == "" || c.difference(olds[0]) != "" { // A rule with the field counter keeps its counts under that name.
 				reason := fmt.Sprintf("its name is new, and the counts of the removed %q do not carry over", olds[0].Name)
 				changes = append(changes, counterChange{olds[0], c, reason})
 			}
@@ -99,7 +99,7 @@ func renamed(removed, added []counter) (changes []counterChange) {
 	return changes
 }
 
-// keyOfLongQuota returns a counter with only the key and the namespace of a long quota. It returns any other one unchanged.
+// keyOfLongQuota reduces the signature of a long quota to its key and namespace. It returns any other signature unchanged.
 func keyOfLongQuota(c counter) counter {
 	if !c.isLongQuota() {
 		return c
@@ -107,7 +107,7 @@ func keyOfLongQuota(c counter) counter {
 	return counter{Key: c.Key, Namespace: c.Namespace}
 }
 
-// withoutFile returns a counter as its own file has it, so that it equals that of a renamed file.
+// withoutFile removes the namespace from a signature, so that the signature stays equal if its file is renamed.
 func withoutFile(c counter) counter {
 	c.Name = strings.TrimPrefix(c.Name, Qualify(c.Namespace, ""))
 	c.Namespace = ""

@@ -8,8 +8,8 @@ import (
 	"weir/internal/calendar"
 )
 
-// Replacement says that an edit has given a quota another name, key, kind or length. All its customers
-// then begin anew, while their old counts live on where the new bucket does not find them.
+// Replacement describes an edit that has given a quota another name, key, kind or length. All its customers then start again from
+// 0. Their old counts remain in memory, but the new bucket does not find them.
 type Replacement struct {
 	Old, New BucketID
 	// Bucket is the name of the new bucket.
@@ -23,7 +23,8 @@ type Replacement struct {
 	length time.Duration
 }
 
-// BucketID stands for all that the fingerprints of a bucket depend on. Records hold it, so its computation must not change.
+// BucketID is a hash of every setting on which a bucket's fingerprints depend. Records store it, so its computation must not
+// change.
 type BucketID uint64
 
 func (c counter) id() BucketID {
@@ -34,7 +35,7 @@ func (c counter) id() BucketID {
 // [Policy.AfterWindows]. They are a part of [Policy.Refills].
 func (p *Policy) Replacements() []Replacement { return p.replacements }
 
-// BucketsByID returns the buckets of the policy.
+// BucketsByID returns the policy's buckets, except for the global ones, by their IDs.
 func (p *Policy) BucketsByID() map[BucketID]*Bucket {
 	buckets := make(map[BucketID]*Bucket, len(p.Buckets))
 	for i, c := range p.bucketCounters() {
@@ -43,10 +44,11 @@ func (p *Policy) BucketsByID() map[BucketID]*Bucket {
 	return buckets
 }
 
-// IsLong reports whether the old quota has counted a day or more.
+// IsLong reports whether the old quota had a period or span of a day or more.
 func (r *Replacement) IsLong() bool { return r.length >= time.Duration(Day) }
 
-// CountsEnd returns when the old counts of an edit at that instant end, unless a customer has a billing day or zone of its own.
+// CountsEnd returns when the old counts expire if the edit was made at editedAt. A customer with its own billing day or zone may
+// differ.
 func (r *Replacement) CountsEnd(editedAt time.Time) time.Time {
 	if r.period.IsZero() {
 		return editedAt.Add(r.length)
@@ -54,7 +56,7 @@ func (r *Replacement) CountsEnd(editedAt time.Time) time.Time {
 	return r.period.End(editedAt)
 }
 
-// replacementsAmong returns the changes that concern periods and long quotas. calendars are those of the policy before.
+// replacementsAmong returns the changes that concern periods and long quotas. calendars belongs to the earlier policy.
 func replacementsAmong(changes []counterChange, calendars calendar.Book) (replacements []Replacement) {
 	for _, change := range changes {
 		old, next := change.before, change.after

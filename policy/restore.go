@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// WithSaved adds the calendars and former windows of another cluster, given as a result of
-// [Policy.EncodeWindows], so that the counts of that cluster apply. The policy's own former windows come first.
+// WithSaved returns a copy of the policy that also has the calendars and former windows of another cluster, so that it finds the
+// counts in that cluster's backup. text is a result of [Policy.EncodeWindows]. The policy's own former windows come first.
 func (p *Policy) WithSaved(text string, now time.Time) *Policy {
 	history, _ := decodeWindows([]byte(p.EncodeWindows(0)))
 	saved, periods := decodeWindows([]byte(text))
@@ -19,6 +19,6 @@ func (p *Policy) WithSaved(text string, now time.Time) *Policy {
 	}
 	book, _ := decodePeriods(periods)
 	with := p.after(history).WithCalendars(p.calendars.Merge(book, now))
-	with.noteChanges(nil, nil) // they were reported when the policy was loaded
+	with.noteChanges(nil, nil) // The refills were reported when the policy was loaded.
 	return with
 }

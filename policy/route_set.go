@@ -2,11 +2,11 @@ package policy
 
 import "slices"
 
-// anySegment stands in a prefix for any one segment. No policy file can contain it.
+// anySegment matches any one segment in a prefix. No policy file can contain it.
 const anySegment = "<any>"
 
-// A RouteSet recognizes the requests for some routes of a policy without knowing the rest of it, such as its strip_prefixes.
-// So it errs on the side of a match.
+// A RouteSet recognizes the requests for some routes without knowing the rest of their policy, such as its strip_prefixes. In
+// doubt, it reports a match.
 type RouteSet struct{ routes Namespace }
 
 // NewRouteSet returns the set of these routes.

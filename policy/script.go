@@ -2,7 +2,7 @@ package policy
 
 import "strings"
 
-// This file recognizes the files that PHP, CGI and ASP.NET run, whatever follows their name in a path.
+// scriptEndings has the endings of the files that PHP, CGI and ASP.NET run, whatever follows their name in a path.
 
 var scriptEndings = []string{".php", ".phtml", ".phar", ".cgi", ".fcgi", ".pl", ".py", ".aspx", ".ashx", ".asmx"}
 

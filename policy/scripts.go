@@ -20,11 +20,11 @@ func scriptDepth(prefixes []prefix, routes []*Route) (depth int) {
 	return depth
 }
 
-// appendScripts appends the route of each script that further segments follow, as /login.php for /login.php/x.
+// appendScripts appends the route of each script in the middle of a path, such as /login.php for /login.php/x.
 //
-// Only a route with the script's ending counts, because /files/a.php/raw is no request for /files/:name. The policy can
-// tell what follows a script apart in two ways, and the script then does not count: it lists the script as a prefix, or
-// the path's own route spells the script.
+// Only a route with the script's ending counts, because /files/a.php/raw is not a request for /files/:name. The script does not
+// count if the policy has its own limits for the paths below it: either it lists the script as a prefix, or the path's own route
+// contains the script.
 func (m *matcher) appendScripts(dst []match, method string, segments []string) []match {
 	for i, segment := range segments[:min(len(segments)-1, m.scriptDepth)] {
 		if !IsScript(segment) || i < m.listedSegments(segments) {
@@ -41,10 +41,10 @@ func (m *matcher) appendScripts(dst []match, method string, segments []string) [
 	return dst
 }
 
-// listedSegments returns how many segments at the start of a path are prefixes that the policy itself lists. The prefixes
-// of a [RouteSet] are only guesses, so they free no script.
+// listedSegments returns how many segments at the start of a path are prefixes that the policy itself lists. The prefixes of a
+// [RouteSet] are only guesses, so they do not count.
 func (m *matcher) listedSegments(segments []string) (n int) {
-	for _, p := range m.prefixes[1:] { // the first is built in
+	for _, p := range m.prefixes[1:] { // The first prefix is the built-in index.php.
 		if p[0] != anySegment && p.begins(segments[n:]) {
 			n += len(p)
 		}
@@ -66,8 +66,8 @@ func (m *matcher) patternAt(method string, segments []string, i int) string {
 	return patterns[i-stripped]
 }
 
-// spellsScript reports whether a segment of a path's own route names a script as exactly as the script's route does.
-// So /:page.php/* frees a path from /:page.php, but not from /login.php.
+// spellsScript reports whether a segment of a path's own route names a script at least as exactly as the script's route does. So
+// a path with the route /:page.php/* does not count against /:page.php, but still counts against /login.php.
 func spellsScript(own, ofScript string) bool {
 	isVaguer := strings.HasPrefix(own, ":") && !strings.HasPrefix(ofScript, ":")
 	return IsScript(own) && !isVaguer

@@ -2,7 +2,8 @@ package policy
 
 import "slices"
 
-// Skip says that a bucket in shadow mode has not counted a request, which it would make fail if it were enforced.
+// Skip names a bucket in shadow mode that has not counted a request, because the request lacks a field. If the bucket were
+// enforced, the request would be invalid.
 type Skip struct {
 	Bucket *Bucket
 	Needs  string // Needs is the field that the request lacks, such as caller.account.
@@ -18,8 +19,8 @@ func (p *Plan) skip(b *Bucket, field string) {
 // forbidsUnidentified reports whether the bucket answers a request without a caller with 403.
 func (b *Bucket) forbidsUnidentified() bool { return b.needsCaller && !b.Shadow }
 
-// skipsShadow notes and reports that the request lacks the caller or a placeholder of a bucket in shadow mode. For
-// enforced buckets, planRoute has checked both.
+// skipsShadow reports whether the request lacks the caller or a placeholder of a bucket in shadow mode, and notes that in the
+// plan. For enforced buckets, planRoute has already tested both.
 func (p *planner) skipsShadow(b *Bucket, hasCaller bool) bool {
 	if b.needsCaller && !hasCaller {
 		p.plan.skip(b, "caller")

@@ -12,8 +12,8 @@ func (k Keys) Holds() Holds {
 	return func(text string) uint64 { return k.Values(Entry{Key: "hold", Value: text}) }
 }
 
-// bindSlots gives the plan's slots their ticket. A renewal skips those that the policy has gained since the take,
-// and a proxy those in shadow mode.
+// bindSlots gives the plan's concurrency limits their ticket. A renewal skips the limits that the policy has gained since the
+// take, and a proxy's request skips the limits in shadow mode.
 func (p *Plan) bindSlots(keys Keys, hold string, proxied bool) error {
 	if err := keys.Holds().SetTickets(p.Checks, p.Action, hold); err != nil {
 		return &FieldError{"hold", err.Error()}

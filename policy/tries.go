@@ -10,16 +10,18 @@ import "weir/leaky"
 // so up to limit-1 earlier failures add to the guesses.
 const triesWindow = leaky.ShortQuotaWindow
 
-// CountsTries reports whether the rule is a lockout that also counts tries. Without succeed, right guesses would use them up.
+// CountsTries reports whether the rule is a lockout that also counts tries. That needs cleared_by_succeed, or right passwords
+// would use up the tries.
 func (r *OperationRule) CountsTries() bool { return r.Kind == LockoutRule && r.ClearedBySucceed }
 
-// TriesRule returns the rule of a lockout's tries. They never outlast its failures.
+// TriesRule returns the rule that counts a lockout's tries. Its window is never longer than the lockout's.
 func (r *OperationRule) TriesRule() leaky.Rule {
-	rule, _ := leaky.NewRule(leaky.Quota, r.Limit(), min(triesWindow, r.Window())) // both kinds have the same upper bounds
+	// Quotas and lockouts have the same upper bounds.
+	rule, _ := leaky.NewRule(leaky.Quota, r.Limit(), min(triesWindow, r.Window()))
 	return rule
 }
 
-// IsOfTries reports whether a check of the rule is that of a lockout's tries.
+// IsOfTries reports whether a check of the rule counts a lockout's tries, and not its failures.
 func (r *OperationRule) IsOfTries(c *leaky.Check) bool {
 	return r.Kind == LockoutRule && c.Rule.Kind() == leaky.Quota
 }
@@ -30,7 +32,7 @@ func (p *operationPlanner) triesOf(rule *OperationRule) *leaky.Check {
 		return nil
 	}
 	quota := *rule
-	quota.Kind = QuotaRule                      // a part of the key
-	first, key, _ := p.key(&quota, triesWindow) // the lockout's own key had no error
+	quota.Kind = QuotaRule                      // The kind is a part of the key.
+	first, key, _ := p.key(&quota, triesWindow) // The lockout's own key was valid, so this one is, too.
 	return new(p.keys.check(p.keys.hashSubject(first), key, p.subject.isInvented(rule.Key), rule.TriesRule(), 0))
 }

@@ -12,8 +12,8 @@ type Warning struct {
 	Detail string // Detail continues a sentence that begins with the name of the bucket.
 }
 
-// warnOfUncountedCost warns if a request has a cost that no bucket of the policy counts. If one does, even
-// on another route, the application may send a cost with all its requests.
+// warnOfUncountedCost warns if a request has a cost that no bucket of the policy counts. If any bucket counts cost, even on
+// another route, there is no warning, because the application may send a cost with all its requests.
 func (p *planner) warnOfUncountedCost(buckets []*Bucket) {
 	hasCost := p.req.Cost != nil && *p.req.Cost != 0
 	if !hasCost || p.plan.Namespace.countsCost || len(buckets) == 0 {
@@ -29,11 +29,11 @@ func (p *planner) warnOfUncountedCost(buckets []*Bucket) {
 	p.plan.Warning = Warning{b, "has ignored the request's cost, because no bucket of the policy has counts: cost; add that to the bucket that should count it"}
 }
 
-// warnOfCost warns if a request with costs has none for b, one of its buckets, and they seem meant for it.
+// warnOfCost warns if a request has a cost that seems meant for the bucket b, but is in a field that b ignores.
 func (p *planner) warnOfCost(b *Bucket, buckets []*Bucket) {
 	req, settles := p.req, p.plan.Action == leaky.Charge || p.plan.Action == leaky.Refund
 	switch {
-	case req.Undo != nil: // its take has warned
+	case req.Undo != nil: // The take has already warned.
 	case slices.ContainsFunc(buckets, req.pays):
 	case b.Cost != "" && req.Cost != nil:
 		p.plan.Warning = Warning{b, "has ignored the request's cost; send it in costs, under the name that the bucket counts"}
@@ -45,7 +45,8 @@ func (p *planner) warnOfCost(b *Bucket, buckets []*Bucket) {
 	}
 }
 
-// warnOfReceipts warns if a refund with receipts has found no count in one of its buckets. A count that has expired is found.
+// warnOfReceipts warns if a refund's receipt belongs to another count than the request leads to. An expired count causes no
+// warning.
 func (p *Plan) warnOfReceipts(req *Request) {
 	for _, name := range req.Undo {
 		if b, ok := p.names.bucketOrGlobal(name); ok && !slices.Contains(p.Buckets, b) {

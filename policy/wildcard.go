@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// An index of a value costs about as much as scansBeforeIndex scans. Short values need none.
+// Building an index of a value costs about as much as scansBeforeIndex scans. A value of up to shortValue bytes gets no index.
 const (
 	scansBeforeIndex = 32
 	shortValue       = 64

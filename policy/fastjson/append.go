@@ -9,7 +9,7 @@ func AppendString(dst []byte, s string) []byte {
 		dst = append(dst, s...)
 		return append(dst, '"')
 	}
-	dst, _ = jsontext.AppendQuote(dst, s) // the error only reports that invalid UTF-8 was replaced
+	dst, _ = jsontext.AppendQuote(dst, s) // The error only reports that invalid UTF-8 was replaced.
 	return dst
 }
 

@@ -21,7 +21,7 @@ type Checks struct {
 	Hold, ReservedAt string // Hold and ReservedAt identify an earlier take.
 }
 
-// rawChecks has the members of a body for POST /v1/check before they are checked.
+// rawChecks has the fields of a body for POST /v1/check, before they are validated.
 type rawChecks struct {
 	action, mode, hold, reservedAt string
 	limits                         []policy.Limit
@@ -57,8 +57,8 @@ func readChecksStrictly(body []byte, to []policy.Limit) (rawChecks, error) {
 		Action string `json:"action"`
 		Checks List[struct {
 			policy.Limit
-			Units    *int64    `json:"limit"` // required, because 0 is a ban
-			Cost     *int64    `json:"cost"`  // default 1
+			Units    *int64    `json:"limit"` // The limit is required, because 0 is a ban.
+			Cost     *int64    `json:"cost"`  // The cost is 1 by default.
 			BlockFor durations `json:"block_for"`
 		}] `json:"checks"`
 		Mode       string `json:"mode"`
@@ -96,7 +96,7 @@ func (d *durations) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
 	}
 	var list List[string]
 	err := json.UnmarshalDecode(dec, &list)
-	*d = durations(cmp.Or(strings.Join(list, ","), "[]")) // an empty list is no duration
+	*d = durations(cmp.Or(strings.Join(list, ","), "[]")) // An empty list must fail as an invalid duration.
 	return err
 }
 

@@ -9,16 +9,17 @@ import (
 	"weir/policy"
 )
 
-// PHP writes an empty map as [], and Lua an empty list as {}. So both readers accept either for the value of a field.
+// PHP writes an empty map as [], and Lua writes an empty list as {}. So emptyUnmarshalers accepts either for the value of a
+// field, as the fast reader does.
 var emptyUnmarshalers = json.JoinUnmarshalers(
 	emptyAs[[]string]("[]"), emptyAs[map[string]string]("{}"), emptyAs[map[string]int64]("{}"),
 	emptyAs[policy.Caller]("{}"), emptyAs[policy.Subject]("{}"), emptyAs[policy.Test]("{}"),
 )
 
-// emptyAs reads the text in place of a field's [] or {}.
+// emptyAs returns an unmarshaler that reads text in place of a field's [] or {}.
 func emptyAs[T any](text string) *json.Unmarshalers {
 	return json.UnmarshalFromFunc(func(dec *jsontext.Decoder, into *T) error {
-		rest := dec.UnreadBuffer() // Decode has the whole body in memory
+		rest := dec.UnreadBuffer() // Decode has the whole body in memory.
 		ahead := reader{text: unsafe.String(unsafe.SliceData(rest), len(rest))}
 		if !ahead.eat(':') || !ahead.empty() {
 			return errors.ErrUnsupported
@@ -50,7 +51,7 @@ func dropUnsetLists(q *policy.Request) {
 	if hasRoute && len(q.Buckets) == 0 {
 		q.Buckets = nil
 	}
-	if q.Action != "refund" && len(q.Undo) == 0 { // a refund without undo would give back to every bucket
+	if q.Action != "refund" && len(q.Undo) == 0 { // A refund without undo would give back to every bucket.
 		q.Undo = nil
 	}
 }

@@ -57,7 +57,7 @@ type Requests struct {
 
 // Next appends an empty request to the list.
 func (r *Requests) Next() *Request {
-	r.List = slices.Grow(r.List, 1)[:len(r.List)+1] // an earlier request keeps its memory
+	r.List = slices.Grow(r.List, 1)[:len(r.List)+1] // The slot keeps the params map of an earlier request.
 	next := &r.List[len(r.List)-1]
 	next.Request, next.Err = policy.Request{}, nil
 	return next
@@ -126,8 +126,8 @@ func IsArray(body []byte) bool {
 	return len(start) > 0 && start[0] == '['
 }
 
-// Split returns the elements of a JSON array. They may be wrong in themselves: the caller
-// reports that for each element.
+// Split returns the elements of a JSON array. It does not validate their fields, so that the caller can report an error for each
+// element.
 func Split(body []byte) ([]jsontext.Value, error) {
 	var elements []jsontext.Value
 	dec := jsontext.NewDecoder(bytes.NewReader(trimBOM(body)), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))

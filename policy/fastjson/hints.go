@@ -16,7 +16,7 @@ type HintedError struct {
 
 func (e *HintedError) Unwrap() error { return e.FieldError }
 
-// hints has the unknown fields that people often send, by the Go field of the same object that they should use.
+// hints explains unknown fields that people often send. A hint applies only in an object that has the Go field named by meant.
 var hints = []struct {
 	meant   string
 	unknown []string
@@ -34,7 +34,7 @@ var hints = []struct {
 	},
 }
 
-// withHint adds a hint, if there is one, to the error for a name that the object lacks.
+// withHint adds a hint to the error for an unknown field, if there is one for that name and object.
 func withHint(e *policy.FieldError, name string, object reflect.Type) error {
 	if object == nil || object.Kind() != reflect.Struct {
 		return e

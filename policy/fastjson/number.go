@@ -36,7 +36,7 @@ func decodeID(dec *jsontext.Decoder, into *string) error {
 		return err
 	}
 	text := string(number)
-	if strings.ContainsAny(text, ".eE") { // the client has kept it in a float
+	if strings.ContainsAny(text, ".eE") { // The client has kept the ID in a float.
 		n, ok := parseWhole(text)
 		if !ok || n < -maxExact || n > maxExact {
 			return errInexactID
@@ -73,7 +73,7 @@ func parseWhole(number string) (n int64, ok bool) {
 	if digits == "" || digits == "-" {
 		return 0, true
 	}
-	zeros, _ := strconv.ParseInt(exponent, 10, 32) // 0 if empty; saturates
+	zeros, _ := strconv.ParseInt(exponent, 10, 32) // An empty exponent gives 0, and a huge one saturates.
 	zeros += int64(len(whole) - len(digits))
 	if zeros < 0 || zeros > 18 {
 		return 0, false
@@ -90,7 +90,7 @@ func (r *reader) id(into *string) bool {
 	}
 	number := r.text[r.at:]
 	unsigned := strings.TrimPrefix(number, "-")
-	rest := strings.TrimLeft(unsigned, "0123456789") // the caller gives up at a fraction
+	rest := strings.TrimLeft(unsigned, "0123456789") // If a fraction follows, the caller gives up.
 	*into = number[:len(number)-len(rest)]
 	r.at += len(*into)
 	digits := len(unsigned) - len(rest)

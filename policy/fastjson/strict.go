@@ -55,10 +55,10 @@ func Decode(text []byte, into any) error {
 	return e
 }
 
-// DecodeElement is [Decode] for an element of a long list. Most elements need none of our unmarshalers, so it first tries
-// without them. That saves an import of overrides a seventh of its time; builds with and without it imported at the same time.
+// DecodeElement is [Decode] for an element of a long list. Most elements need none of our unmarshalers, so it first tries without
+// them. That saves about a seventh of the time of importing overrides.
 func DecodeElement[T any](text []byte) (T, error) {
-	hasNull := bytes.Contains(text, []byte("null")) // see decodeLimits
+	hasNull := bytes.Contains(text, []byte("null")) // Only decodeLimits reads a null limit correctly.
 	isShort := len(text) < MaxStrings
 	if isShort && !hasNull {
 		var plain T
@@ -110,7 +110,7 @@ func decodeLimits(dec *jsontext.Decoder, into *map[string]int64) error {
 	if err := json.UnmarshalDecode(dec, &limits); err != nil {
 		return err
 	}
-	if limits == nil { // null counts as left out, and an empty object does not
+	if limits == nil { // null counts as left out, but an empty object does not.
 		return nil
 	}
 	*into = make(map[string]int64)

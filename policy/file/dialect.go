@@ -8,7 +8,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// translator rewrites a policy for the YAML library, and keeps its line numbers.
+// translator rewrites the text of a policy into YAML that the library can parse. Line numbers stay the same.
 //
 // The library reads YAML 1.1. Policies can also have [search?fulltext], {limit:5}, all escapes of
 // JSON, tabs as padding, any character in a comment, and names of over 1024 bytes. So the
@@ -36,10 +36,10 @@ type bracket struct {
 	line int
 }
 
-// reference precedes the number of a scalar. It is a character for private use.
+// reference precedes the index of a replaced scalar. It is a character from Unicode's private use area.
 const reference = "\ue000"
 
-// translate reports whether out has the whole source. Otherwise it has added an error.
+// translate translates the whole source into out. If it fails, it adds an error and returns false.
 func (t *translator) translate() bool {
 	for t.rest != "" && len(t.errors) == 0 {
 		t.next()
@@ -50,7 +50,7 @@ func (t *translator) translate() bool {
 		}
 	}
 	if n := len(t.open); n > 0 && len(t.errors) == 0 {
-		b := t.open[n-1] // the library would blame a later line
+		b := t.open[n-1] // The library would blame a later line.
 		t.add(b.line, "the %c is never closed; add a %c", b.pair[0], b.pair[1])
 	}
 	return len(t.errors) == 0
@@ -61,7 +61,7 @@ func (t *translator) restore(n *yaml.Node) {
 	if number, ok := strings.CutPrefix(n.Value, reference); ok && n.Style&^yaml.TaggedStyle == 0 {
 		if i, err := strconv.Atoi(number); err == nil && uint(i) < uint(len(t.scalars)) {
 			n.Value, n.Style = t.scalars[i].text, n.Style|t.scalars[i].style
-		} else { // the library has joined it with the next scalar
+		} else { // The library has joined the reference with the next scalar.
 			t.add(n.Line, "two values follow each other; put a comma between them, or a colon and a space")
 		}
 	}
@@ -80,13 +80,13 @@ func (t *translator) replace(n int, text string) {
 
 func (t *translator) keep(n int) { t.replace(n, t.rest[:n]) }
 
-// refer writes a reference in place of the next n bytes.
+// refer stores a scalar, and writes a reference to it in place of the next n bytes.
 func (t *translator) refer(n int, s scalar) {
 	t.replace(n, reference+strconv.Itoa(len(t.scalars)))
 	t.scalars = append(t.scalars, s)
 }
 
-// until returns the offset of the next of these bytes, or of the end.
+// until returns the offset in rest of the first byte from chars, or the length of rest.
 func (t *translator) until(chars string) int {
 	if i := strings.IndexAny(t.rest, chars); i >= 0 {
 		return i
@@ -94,7 +94,7 @@ func (t *translator) until(chars string) int {
 	return len(t.rest)
 }
 
-// has reports whether one of these bytes is at the offset. The end counts as a line break.
+// has reports whether the byte at offset i of rest is in chars. The end of the source counts as a line break.
 func (t *translator) has(i int, chars string) bool {
 	if i >= len(t.rest) {
 		return strings.Contains(chars, "\n")
@@ -120,7 +120,7 @@ func (t *translator) next() {
 		t.entry = column
 	}
 	switch {
-	case column == 0 && c == '%': // a directive
+	case column == 0 && c == '%': // Directives are dropped.
 		t.replace(t.until("\n"), "")
 	case column == 0 && (strings.HasPrefix(t.rest, "---") || strings.HasPrefix(t.rest, "...")) && t.has(3, blank):
 		t.replace(3, "---")
@@ -147,7 +147,7 @@ func (t *translator) next() {
 	t.last = c
 }
 
-// indent moves a value, which begins at that offset of out, to the right of its key.
+// indent moves a value to the right of its key, if both begin in the same column. at is the value's offset in out.
 func (t *translator) indent(at, column int) {
 	if t.last == ':' && len(t.open) == 0 && column == t.parent {
 		t.out = slices.Insert(t.out, at, ' ')

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Bounds of a directory of domains. Links can make a small directory appear endless.
+// These constants bound a directory of domains, because links can make a small directory appear endless.
 const (
 	maxTreeBytes   = 8 * MaxSource
 	maxTreeEntries = 1 << 16
@@ -33,11 +33,11 @@ type tree struct {
 }
 
 func (t *tree) read(path string) error {
-	info, err := os.Stat(path) // fails in a loop of links
+	info, err := os.Stat(path) // Stat fails in a loop of links.
 	if err != nil {
 		return err
 	}
-	if info.Mode().IsRegular() { // reading a pipe could block forever
+	if info.Mode().IsRegular() { // Reading a pipe could block forever.
 		t.files[path], err = Read(path)
 		t.bytes += len(t.files[path])
 	}
@@ -65,7 +65,8 @@ func IsDomain(source []byte) bool {
 		return false
 	case strings.Contains(lines, "\ndomain:") && !strings.Contains(lines, "version"):
 		return true
-	case !strings.Contains(lines, "domain") && !strings.Contains(lines, "descriptors") && !strings.Contains(lines, "\x00"): // as in UTF-16
+	// Zero bytes suggest UTF-16, in which these words would not be found.
+	case !strings.Contains(lines, "domain") && !strings.Contains(lines, "descriptors") && !strings.Contains(lines, "\x00"):
 		return false
 	}
 	root := new(reader).domainDocument(source)

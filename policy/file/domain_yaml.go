@@ -12,7 +12,8 @@ import (
 
 // domainDocument returns the first document of a domain's file, or nil after an error.
 //
-// These files can use all that gopkg.in/yaml.v2 accepts. v3 has the same syntax; v4 is stricter.
+// Such a file may use all syntax that gopkg.in/yaml.v2 accepts, as in envoyproxy/ratelimit. Version 3 of the library accepts the
+// same syntax, but version 4 is stricter.
 func (r *reader) domainDocument(source []byte) *value {
 	if !r.fits(source) {
 		return nil

@@ -24,10 +24,10 @@ func (p Problem) String() string {
 	return fmt.Sprintf("%s:%d: %s", printable(p.File), p.Line, p.Text)
 }
 
-// Errors are the reasons to refuse a policy file, by line.
+// Errors lists the reasons to refuse a policy file, sorted by line.
 type Errors []Problem
 
-// maxShown is how many errors a message shows. One slip can cause hundreds.
+// maxShown is how many errors a message shows. One mistake can cause hundreds.
 const maxShown = 20
 
 // Error returns one line for each of the first errors.
@@ -42,12 +42,12 @@ func (e Errors) Error() string {
 	return strings.Join(lines, "\n")
 }
 
-// suggest returns a remedy for an unknown name: the known name that was probably meant, or
-// else the other remedy.
+// suggest returns a remedy for an unknown name. It proposes the most similar known name, and returns otherwise if none is
+// similar.
 func suggest(name string, known []string, otherwise string) string {
 	found := english.Closest(name, known)
 	if i := slices.IndexFunc(known, func(k string) bool { return strings.HasPrefix(k, name+"::") }); i >= 0 {
-		found = known[i] // a bucket without its placeholders
+		found = known[i] // The author has left out the bucket's placeholders.
 	}
 	if found == "" {
 		return otherwise
@@ -55,8 +55,7 @@ func suggest(name string, known []string, otherwise string) string {
 	return "did you mean " + found + "?"
 }
 
-// maxProblems is how many errors, and how many warnings, are kept. Aliases can
-// multiply one slip by a million.
+// maxProblems is how many errors, and how many warnings, a reader keeps. Aliases can multiply one mistake by a million.
 const maxProblems = 10_000
 
 func (r *reader) add(line int, format string, args ...any) {
@@ -77,7 +76,7 @@ func (r *reader) warn(line int, format string, args ...any) {
 // maxQuoted is how many characters of a name or value a message shows.
 const maxQuoted = 300
 
-// problem cuts long names and values. They can be as long as the file.
+// problem formats a Problem. It shortens long names and values, which can be as long as the file.
 func (r *reader) problem(line int, format string, args []any) Problem {
 	for i, arg := range args {
 		if text := fmt.Sprint(arg); len(text) > maxQuoted {

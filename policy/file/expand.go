@@ -7,10 +7,10 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Bounds after aliases are expanded.
+// These bounds apply to a file after its aliases are expanded.
 const (
 	maxValues  = 1 << 20
-	valueBytes = 16 // of text count as one more value
+	valueBytes = 16 // Each valueBytes of text count as one more value.
 	maxDepth   = 256
 
 	tooManyValues = "the file has too many values, alone or with the others of its directory; shorten it, or use fewer aliases"
@@ -34,7 +34,7 @@ func (e *expander) root(document *yaml.Node) *value {
 	return nil
 }
 
-// admits reports whether the node is within the bounds, and all before it were.
+// admits counts a node against the bounds, and reports whether the expansion may go on.
 func (e *expander) admits(n *yaml.Node, line int) bool {
 	switch e.used.values += 1 + len(n.Value)/valueBytes; {
 	case e.stopped:
@@ -61,7 +61,7 @@ func (e *expander) expand(n *yaml.Node) *value {
 		return v
 	}
 	e.open = append(e.open, n)
-	// Free the nodes that neither an alias nor pair needs. They are half of the memory.
+	// The parsed nodes are half of the memory, so expand frees each node that neither an alias nor pair will read.
 	free := len(n.Content) > 0 && !slices.ContainsFunc(e.open, func(n *yaml.Node) bool { return n.Anchor != "" })
 	for i, child := range n.Content {
 		if free && !isMergeKey(child) {
@@ -92,7 +92,7 @@ func (e *expander) expand(n *yaml.Node) *value {
 
 func isMergeKey(n *yaml.Node) bool { return n != nil && n.ShortTag() == "!!merge" }
 
-// pair makes a mapping of a value that has names and entries in turn.
+// pair turns v, whose values are names and entries in turn, into a mapping.
 func (e *expander) pair(v *value, n *yaml.Node) {
 	children, merges := v.values, false
 	v.kind, v.values = mapping, nil
@@ -132,7 +132,7 @@ func (e *expander) merge(into, from *value) {
 	}
 }
 
-// dropOverridden drops merged entries if the mapping has its own of that name, or merges a later one.
+// dropOverridden drops each merged entry whose name the mapping defines itself, or merges again later.
 func (v *value) dropOverridden() {
 	winners := map[string]*value{}
 	for _, entry := range v.values {

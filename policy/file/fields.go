@@ -12,15 +12,14 @@ import (
 	"weir/policy"
 )
 
-// fields are the values of a mapping by name. The functions below accept nil for a field
-// that the file does not have.
+// fields has the values of a mapping by name. A field that the file lacks is nil, which the reader's methods accept.
 type fields map[string]*value
 
 // policyName is what messages call the whole policy.
 const policyName = "the policy"
 
-// keepsNull has the fields for which null does not mean absent. A forgotten variable must not change what a bucket
-// counts, and a body is JSON.
+// keepsNull has the fields for which null does not mean absent. An unset variable in a template must not change what a bucket
+// counts, and null is a valid value in a JSON body.
 var keepsNull = []string{"key", "counts", "limit", "body"}
 
 // fields reads a mapping that has only known fields.
@@ -34,13 +33,13 @@ func (r *reader) fields(v *value, known ...string) fields {
 			r.add(field.line, "%s has an unknown field %q; %s", v.name, field.key, suggestField(field.key, known))
 			continue
 		}
-		if field.isNull && !slices.Contains(keepsNull, field.key) { // as Terraform prints an unset field
+		if field.isNull && !slices.Contains(keepsNull, field.key) { // Terraform prints an unset field as null.
 			continue
 		}
 		switch {
 		case v.name == policyName:
 			field.name = field.key
-		case !strings.Contains(v.name, " "): // a section
+		case !strings.Contains(v.name, " "): // A name without spaces is that of a section.
 			field.name = v.name + "." + field.key
 		default:
 			field.name = "the " + field.key + " of " + v.name
@@ -107,10 +106,10 @@ func (r *reader) oneOrMore(v *value, noun, example string) []*value {
 	return r.items(v, noun, example)
 }
 
-// wrong adds the error that a value should be another one.
+// wrong adds an error that quotes the value, and says what to write instead.
 func (r *reader) wrong(v *value, want string) { r.add(v.line, "%s is %s; write %s", v.name, v, want) }
 
-// required returns a field that must be there.
+// required returns a field, and adds an error if it is missing.
 func (r *reader) required(of *value, f fields, name, example string) *value {
 	if f[name] == nil {
 		r.add(of.line, "%s has no %s; add one, such as %s: %s", of.name, name, name, example)
@@ -127,8 +126,7 @@ var (
 	separatorPattern = regexp.MustCompile(`^[1-9]\d*([,.'’\pZ]\d{2,3})*[,.'’\pZ]\d{3}$`)
 )
 
-// integer returns a number from least to most, or noNumber. It refuses 010 and 1,000, which have
-// two readings each.
+// integer returns a number from least to most, or noNumber. It refuses 010 and 1,000, because both are ambiguous.
 func (r *reader) integer(v *value, least, most int64) int64 {
 	if v == nil {
 		return noNumber
@@ -200,7 +198,7 @@ var (
 	headerForm = form{headerPattern.MatchString, "the name of a header, such as x-forwarded-for"}
 )
 
-// text returns text of that form, or nothing without it.
+// text returns a value's text if that has the form. Otherwise it adds an error. It returns "" for a missing or invalid value.
 func (r *reader) text(v *value, form form) string {
 	if v == nil {
 		return ""
@@ -216,21 +214,22 @@ func (r *reader) text(v *value, form form) string {
 const maxNameBytes = 256
 
 var (
-	wordPattern   = regexp.MustCompile(`^[\pL\pM\pN\pP\pS]+$`)
-	namePattern   = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
-	headerPattern = regexp.MustCompile("^[A-Za-z0-9!#$%&'*+.^_`|~-]+$") // a token of RFC 9110
+	wordPattern = regexp.MustCompile(`^[\pL\pM\pN\pP\pS]+$`)
+	namePattern = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+	// headerPattern matches a token of RFC 9110.
+	headerPattern = regexp.MustCompile("^[A-Za-z0-9!#$%&'*+.^_`|~-]+$")
 )
 
 // isWord reports whether s is printable text without spaces.
 func isWord(s string) bool { return len(s) <= maxNameBytes && wordPattern.MatchString(s) }
 
-// isName reports whether s is a name as programming languages have them.
+// isName reports whether s is an identifier of ASCII letters, digits and _.
 func isName(s string) bool { return len(s) <= maxNameBytes && namePattern.MatchString(s) }
 
 // isFlag reports whether s can be an account flag. Proxies send flags as a list with commas.
 func isFlag(s string) bool { return isWord(s) && !strings.Contains(s, ",") }
 
-// window returns a duration, or 0 without one.
+// window returns a duration, or 0 if the value is missing or invalid.
 func (r *reader) window(v *value) time.Duration {
 	if v == nil {
 		return 0
@@ -248,7 +247,7 @@ func (r *reader) newRule(of *value, kind leaky.Kind, limit int64, window time.Du
 		return leaky.Rule{}
 	}
 	rule, err := leaky.NewRule(kind, limit, window)
-	if err != nil { // both are within bounds, but not their quotient
+	if err != nil { // The limit and the window are within bounds, but their quotient is not.
 		r.add(of.line, "%s allows %d per %s, more than one per microsecond; write a limit of at most %d or a window of at least %s",
 			of.name, limit, window, int64(window/leaky.MinInterval), time.Duration(limit)*leaky.MinInterval)
 	}

@@ -15,18 +15,18 @@ import (
 	"weir/policy"
 )
 
-// Loaded is the policy of a folder, with what is wrong with its files.
+// Loaded is the policy of a folder, with the problems of its files.
 type Loaded struct {
 	Policy   *policy.Policy
 	Warnings []Problem
 	Refused  Refusals // Refused is nil if all files are in force.
 }
 
-// A Check returns why a node refuses a valid file. It gets what the file says before [policy.New], so only the exported
-// fields are set. A nil Check accepts all files.
+// A Check returns an error if a node must refuse a file that is valid in itself. It gets the file's content before [policy.New],
+// so only the exported fields are set. A nil Check accepts all files.
 type Check func(*policy.Policy) error
 
-// LoadPath is [Load] for a node that starts, whose path may be a folder. The check applies only to the files of a folder.
+// LoadPath is [Load] for a starting node, whose path may be a folder. check applies only to the files of a folder.
 func LoadPath(path string, check Check) (loaded Loaded, err error) {
 	if !IsFolder(path) {
 		loaded.Policy, loaded.Warnings, err = Load(path)
@@ -41,7 +41,7 @@ func LoadPath(path string, check Check) (loaded Loaded, err error) {
 
 // Parse returns one policy for all files. inForce is the policy that it will replace, or nil at a start.
 //
-// In place of a file that is invalid or gone, the policy has the version of inForce. If there is none, the namespace is
+// If a file is invalid or gone, the policy keeps that file's version from inForce. Without such a version, the namespace is
 // unavailable. Parse fails only if there is no valid version of default.yaml.
 func (f Folder) Parse(inForce *policy.Policy, check Check) (Loaded, error) {
 	parser := folderParser{Folder: f, check: check, lastVersions: sourcesOf(inForce)}
@@ -133,7 +133,8 @@ type breaksNamespace struct {
 	outcome outcome
 }
 
-// breaks returns the error of a default.yaml that makes the last version of a namespace's file invalid, with that cause.
+// breaks returns the error of a default.yaml under which the last version of a namespace's file is invalid. cause is that file's
+// error.
 func (p *folderParser) breaks(defaults entry, namespace string, cause error) breaksNamespace {
 	problem := defaults.path + " would break the namespace " + namespace
 	if p.isGone(namespace) {
@@ -165,15 +166,16 @@ func (p *folderParser) parseWith(defaults entry) (Loaded, error) {
 	return loaded, nil
 }
 
-// namespaces returns the sorted names of the namespaces besides the default one. A running node forgets none that it has served.
+// namespaces returns the sorted names of the namespaces besides the default one. They include every namespace that the running
+// node has served, even if its file is gone.
 func (p *folderParser) namespaces() []string {
 	names := slices.AppendSeq(slices.Collect(maps.Keys(p.files)), maps.Keys(p.lastVersions))
 	slices.Sort(names)
 	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == policy.DefaultNamespace })
 }
 
-// choose returns the version of a namespace's file that is to be in force, and adds its warnings or its refusal to loaded. It
-// fails if the namespace has a last version, and not even that is valid with this default.yaml.
+// choose returns the version of a namespace's file that will be in force, and adds its warnings or its refusal to loaded. It
+// fails if even the version in force is invalid under this default.yaml.
 func (p *folderParser) choose(namespace string, defaults *reader, loaded *Loaded) (policy.File, error) {
 	present := p.entry(namespace)
 	r, problem := p.readNamespace(namespace, present, defaults)
@@ -208,7 +210,7 @@ func (p *folderParser) readNamespace(namespace string, e entry, defaults *reader
 	return p.read(origin{file: e.path, namespace: namespace, defaults: shareable}, e)
 }
 
-// read returns a reader that has read a valid file which the node accepts.
+// read reads one file, and returns its reader if the file is valid and the node accepts it.
 func (p *folderParser) read(from origin, e entry) (*reader, error) {
 	if e.err != nil {
 		return nil, e.err
@@ -226,7 +228,7 @@ func (p *folderParser) read(from origin, e entry) (*reader, error) {
 	return r, nil
 }
 
-// nameBelow returns a name of a bucket or a rule that begins as those of a namespace do, or "".
+// nameBelow returns the name of a bucket or rule that could be mistaken for a name of the namespace, such as shop/user, or "".
 func (r *reader) nameBelow(namespace string) string {
 	prefix := policy.Qualify(namespace, "")
 	for _, b := range r.policy.Buckets {

@@ -12,7 +12,7 @@ type Refusal struct {
 	outcome   outcome // outcome is empty for a misnamed file, and for a default.yaml that would break a namespace whose file is gone.
 }
 
-// outcome says what a node does without a refused file.
+// outcome describes what a node does after it has refused a file.
 type outcome string
 
 const (
@@ -22,7 +22,7 @@ const (
 	defaultsKept     outcome = "its last version stays in force, but the node will not start again until this is fixed"
 )
 
-// Refusals are the files of a folder that are not in force. The other files are.
+// Refusals lists the files of a folder that are not in force. All other files are in force.
 type Refusals []Refusal
 
 // Error returns one line for each of the first files, with its first error and what follows from it.

@@ -9,7 +9,7 @@ import (
 
 const maxKeyParts = 4
 
-// The parts that keys can have besides params.NAME.
+// These are the parts that keys can have besides params.NAME.
 var (
 	bucketParts = []policy.KeyPart{
 		policy.KeyCaller, policy.KeyAccount, policy.KeyApplication, policy.KeyAnonymous,
@@ -54,7 +54,7 @@ func (r *reader) key(v *value, least int, known []policy.KeyPart) (parts []polic
 	return parts, params
 }
 
-// bucketKey reads the fields that say whose bucket it is.
+// bucketKey reads the fields that define whom a bucket counts separately.
 func (r *reader) bucketKey(b *policy.Bucket, v *value, f fields) {
 	b.Key, b.KeyParams = r.key(f["key"], 0, bucketParts)
 	b.KeyedBy = choice(r, f["keyed_by"], policy.ByCaller, policy.ByEmail)
@@ -62,7 +62,7 @@ func (r *reader) bucketKey(b *policy.Bucket, v *value, f fields) {
 	b.Scope = choice(r, f["scope"], policy.ScopeUser, policy.ScopeShared)
 	report := r.add
 	if b.Key == nil {
-		report = r.warn // files from before the field key remain valid
+		report = r.warn // A file from before the field key existed must stay valid.
 		r.forbid(f, "buckets with a key", "optional")
 	} else {
 		r.forbid(f, "buckets without a key", "keyed_by")

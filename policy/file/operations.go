@@ -10,14 +10,15 @@ import (
 	"weir/policy"
 )
 
-const maxRules = 16 // of an operation
+// maxRules is the most rules that an operation can have.
+const maxRules = 16
 
 // windowOfRequest is the window of slow mode, which each request gives.
 const windowOfRequest = "interval"
 
 func (r *reader) operations(v *value) {
 	var rules []*policy.OperationRule
-	var values []*value // of the rules
+	var values []*value // values has the file's value for each rule.
 	for _, e := range r.entries(v, "operation", "login: {email: {kind: bucket, key: email, limit: 5, window: 15m}}") {
 		o := &policy.Operation{Name: e.key}
 		if n := len(e.values); e.kind == mapping && (n == 0 || n > maxRules) {
@@ -32,7 +33,7 @@ func (r *reader) operations(v *value) {
 		}
 		r.policy.Operations = append(r.policy.Operations, o)
 	}
-	cooldowns := map[string]bool{} // by counter
+	cooldowns := map[string]bool{} // cooldowns has the counters that cooldowns use.
 	for _, rule := range rules {
 		if rule.Kind == policy.CooldownRule && rule.Counter != "" {
 			cooldowns[rule.Counter] = true
@@ -102,7 +103,7 @@ func (r *reader) operationRule(o *policy.Operation, v *value) *policy.OperationR
 	return rule
 }
 
-// canShareCounter reports whether two rules count the same.
+// canShareCounter reports whether two rules have the same kind, key, limit and window.
 func canShareCounter(a, b *policy.OperationRule) bool {
 	isCooldown := func(k policy.RuleKind) bool { return k == policy.CooldownRule || k == policy.CooldownStart }
 	return (a.Kind == b.Kind || isCooldown(a.Kind) && isCooldown(b.Kind)) &&
@@ -130,7 +131,7 @@ func (r *reader) ruleKind(rule *policy.OperationRule, v *value) bool {
 
 // ruleWindow reads the limit and the window.
 func (r *reader) ruleWindow(rule *policy.OperationRule, v *value, f fields) {
-	kind, limit, window := rule.Kind.Leaky(), int64(1), leaky.MaxWindow // no imposed delay is longer
+	kind, limit, window := rule.Kind.Leaky(), int64(1), leaky.MaxWindow // No imposed delay is longer than MaxWindow.
 	if traits := kind.Traits(); traits.MaxLimit > 1 {
 		limit = r.integer(r.required(v, f, "limit", "5"), traits.MinLimit, traits.MaxLimit)
 	} else {
@@ -147,7 +148,7 @@ func (r *reader) ruleWindow(rule *policy.OperationRule, v *value, f fields) {
 	rule.Rule = r.newRule(v, kind, limit, window)
 }
 
-// refusal reads the fields about the answer of a rule that refuses.
+// refusal reads the fields that shape a rule's refusal.
 func (r *reader) refusal(rule *policy.OperationRule, v *value, f fields) {
 	if rule.Kind == policy.CooldownStart {
 		r.forbid(f, "rules that can refuse", "shape", "code", "effect", "scope", "path", "other_path", "wait_unit", "refusal")
@@ -172,7 +173,7 @@ func (r *reader) refusal(rule *policy.OperationRule, v *value, f fields) {
 	rule.WaitUnit = choice(r, r.required(v, f, "wait_unit", "minutes"), policy.WaitNone, policy.WaitMinutes, policy.WaitSeconds)
 }
 
-// forbid adds an error for each of the fields that the file has.
+// forbid adds an error for each of the named fields that is present. owner describes where such a field belongs.
 func (r *reader) forbid(f fields, owner string, names ...string) {
 	for _, name := range names {
 		if v := f[name]; v != nil {

@@ -10,12 +10,12 @@ import (
 
 const (
 	maxPathBytes = 2048
-	maxSuffixes  = 256 // a request may be compared with all of them
+	maxSuffixes  = 256 // maxSuffixes is bounded because a request may be compared with each suffix.
 	methods      = "GET HEAD POST PUT PATCH DELETE OPTIONS " + policy.AnyMethod
 )
 
-// spellings are the segments of frameworks' routes, each with weir's equivalent. The first match
-// counts. Constraints on values are dropped.
+// spellings translates the segments of frameworks' routes into weir's spelling. The first matching pattern wins. Constraints on
+// values are dropped.
 var spellings = []struct {
 	pattern *regexp.Regexp
 	segment string
@@ -132,8 +132,8 @@ func (r *reader) route(v *value, name string) *policy.Route {
 	return route
 }
 
-// oddName matches a parameter such as {user-id} or :user-id. It leaves out {path+} and {name=shelves/*}, which
-// would match other requests under a plain name.
+// oddName matches a parameter with an invalid name, such as {user-id} or :user-id. It does not match {path+} or {name=shelves/*},
+// because a plain name would change which requests those match.
 var oddName = regexp.MustCompile(`^(?:\{([\pL\w.$@ -]*[\pL\w])\}(?:[.:][\w-]+)*|:([\pL\w-]+))$`)
 
 var notInName = regexp.MustCompile(`\W`)

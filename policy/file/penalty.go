@@ -28,7 +28,7 @@ func (r *reader) blockFor(v *value) (lengths []time.Duration) {
 	return lengths
 }
 
-// exempt reads the networks for which a bucket is lifted.
+// exempt reads the networks whose addresses skip a bucket.
 func (r *reader) exempt(b *policy.Bucket, v *value) {
 	b.Exempt = r.networks(v)
 	for _, network := range b.Exempt {
@@ -38,7 +38,7 @@ func (r *reader) exempt(b *policy.Bucket, v *value) {
 	}
 }
 
-// warnOfIdlePenalty warns of a penalty in a bucket whose limits are all 0 or unlimited. Neither starts one.
+// warnOfIdlePenalty warns of block_for in a bucket whose limits are all 0 or unlimited, because such limits start no penalty.
 func (r *reader) warnOfIdlePenalty(b *policy.Bucket, v *value) {
 	canPenalize := func(f policy.FlagLimit) bool { return !f.Unlimited && f.Rule.Limit() > 0 }
 	if v == nil || b.Limit() > 0 || slices.ContainsFunc(b.Flags, canPenalize) {

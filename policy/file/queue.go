@@ -5,8 +5,8 @@ import (
 	"weir/policy"
 )
 
-// queue reads how requests wait for the slots of a bucket with hold. It removes that wait from the fields, because in any
-// other bucket, wait is about a turn.
+// queue reads how requests wait for the slots of a bucket with hold. It then removes wait from the fields, because the code for
+// other buckets would read it as the wait for a turn.
 func (r *reader) queue(b *policy.Bucket, f fields) {
 	if f["hold"] == nil || f["wait"] == nil {
 		r.forbid(f, "buckets with hold and wait", "queue")

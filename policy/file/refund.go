@@ -34,7 +34,7 @@ func (r *reader) refundOn(b *policy.Bucket, v *value) {
 	}
 }
 
-// checkRefunds reports a route on which a refused request would stay counted in a bucket with refund_on.
+// checkRefunds adds an error if a refused request of the route would stay counted in a bucket with refund_on.
 func (r *reader) checkRefunds(route *policy.Route, v *value) {
 	if r.policy.TakeAll {
 		return

@@ -45,8 +45,8 @@ func (r *reader) ruleRefusal(v *value) *response.Format {
 	return format
 }
 
-// formatRefusal replaces those parts of a format that a refusal has fields for. The Content-Type belongs to the body: it
-// stays until the refusal has another one, or the body changes between text and JSON.
+// formatRefusal replaces the parts of a format for which the refusal has fields. The Content-Type belongs to the body: it stays
+// unless the refusal sets another one, or the body changes between text and JSON.
 func (r *reader) formatRefusal(format *response.Format, v *value) {
 	f := r.fields(v, "status", "headers", "body")
 	format.Status = r.status(f["status"])
@@ -66,7 +66,7 @@ func (r *reader) formatRefusal(format *response.Format, v *value) {
 	if format.TextBody {
 		if mediaType.Name = contentType; mediaType.Value == nil {
 			mediaType.Value = mediaType.Value.AppendText(plainText)
-		} else if mayBeJSON(mediaType.Value) { // clients tell a text by its type
+		} else if mayBeJSON(mediaType.Value) { // Clients recognize a text body by its Content-Type.
 			r.add(v.line, "%s has a text as its body, so its Content-Type must be without JSON and placeholders; write %q, or the body as a mapping", v.name, plainText)
 		}
 		format.Body = format.Body.AsText()

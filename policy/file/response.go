@@ -11,7 +11,7 @@ import (
 	"weir/policy"
 )
 
-// Bounds of templates. Every decision renders them, and proxies have small buffers for headers.
+// These constants bound templates, because every decision renders them, and proxies have small buffers for headers.
 const (
 	maxHeaders     = 32
 	maxHeaderBytes = 512
@@ -76,7 +76,7 @@ var (
 	draft10Headers = []string{"ratelimit", "ratelimit-policy"}
 )
 
-// headerOwner returns what else sets a header, or "" if templates may.
+// headerOwner names the part of weir that sets a header itself. It returns "" if templates may set the header.
 func (r *reader) headerOwner(name string, ofRefusal bool) string {
 	switch draft := r.policy.Fields; {
 	case name == "retry-after", strings.HasPrefix(name, "x-weir-"):
@@ -108,7 +108,7 @@ func (r *reader) template(v *value) response.Template {
 func (r *reader) checkNear(v *value, t response.Template) {
 	notifies := func(name string) bool {
 		b, declared := r.buckets[name]
-		return declared && (b == nil || b.Notify != nil) // a nil bucket has an error already
+		return declared && (b == nil || b.Notify != nil) // A nil bucket already has an error.
 	}
 	for _, names := range t.Near() {
 		if names == nil && !slices.ContainsFunc(slices.Collect(maps.Keys(r.buckets)), notifies) {
@@ -131,7 +131,7 @@ func (r *reader) appendJSON(t response.Template, v *value) response.Template {
 		return t.AppendText(v.text)
 	case v.isNull:
 		return t.AppendText("null")
-	case v.kind == other: // YAML reads {message} as a field without a value
+	case v.kind == other: // YAML reads {message} as a field without a value.
 		r.wrong(v, "a value or null, and "+quotePlaceholders)
 		return t
 	}
@@ -145,7 +145,7 @@ func (r *reader) appendJSON(t response.Template, v *value) response.Template {
 			t = t.AppendText(",")
 		}
 		if v.kind == mapping {
-			name, _ := jsontext.AppendQuote(nil, part.key) // replaces invalid UTF-8
+			name, _ := jsontext.AppendQuote(nil, part.key) // AppendQuote replaces invalid UTF-8.
 			t = t.AppendText(string(name) + ":")
 		} else {
 			part.name = v.name

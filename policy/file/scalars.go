@@ -9,7 +9,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// colon returns the text up to and with the colon after a key, which can be in a later line, or "".
+// colon returns the source up to and including the colon that follows a key, possibly in a later line. It returns "" if no colon
+// follows.
 func (t *translator) colon() string {
 	rest := strings.TrimLeft(t.rest, blank)
 	for strings.HasPrefix(rest, "#") {
@@ -75,7 +76,7 @@ var groupedPattern = regexp.MustCompile(`^(\d+(?:,\d+)+)\s*[,}]`)
 func (t *translator) plain() {
 	n := t.plainEnd()
 	switch {
-	case t.has(n, ":"): // a key
+	case t.has(n, ":"): // The scalar is a key.
 	case len(t.open) == 0:
 		if end := t.continuation(); end > 0 {
 			t.keep(end)
@@ -101,7 +102,7 @@ func (t *translator) plain() {
 	t.refer(len(source), scalar{text: text})
 }
 
-// plainEnd returns the end of a scalar without quotes, or outside brackets that of its first line.
+// plainEnd returns the end of a scalar without quotes. Outside brackets, it returns the end of the scalar's first line.
 func (t *translator) plainEnd() int {
 	ends, mayBeKey := "\n", true
 	if t.inside("[]") {

@@ -14,8 +14,8 @@ import (
 // ParseAlone is [Parse] for tools that examine one file of a folder. The buckets that it shares come from the default.yaml
 // beside it, and become its own.
 //
-// A file that shares a bucket must also be valid as a namespace. Any other one may be meant as a policy by itself, so it only
-// gets a warning if it is not.
+// A file that shares a bucket must also be valid as a namespace. Any other file may be meant as a policy by itself, so it only
+// gets a warning if it is invalid as a namespace.
 func ParseAlone(path string, source []byte) (*policy.Policy, []Problem, error) {
 	if filepath.Base(path) == DefaultFile {
 		return Parse(path, source)
@@ -40,7 +40,8 @@ func ParseAlone(path string, source []byte) (*policy.Policy, []Problem, error) {
 	return p, slices.Insert(warnings, 0, Problem{path, 1, "a node that loads this folder would refuse the file: " + first}), nil
 }
 
-// refusalBesideDefaults says why a folder would refuse a file. It refuses none unless it has a valid default.yaml.
+// refusalBesideDefaults returns why a node that loads the file's folder would refuse the file. Without a valid default.yaml in
+// that folder, there is no refusal.
 func refusalBesideDefaults(path string, source []byte) (_ Refusal, isRefused bool) {
 	f := Folder{dir: filepath.Dir(path), files: make(map[string]entry)}
 	defaults := entry{path: f.pathOf(policy.DefaultNamespace)}
@@ -70,7 +71,7 @@ func bucketsIn(path string) (map[string]*policy.Bucket, error) {
 	return r.buckets, nil
 }
 
-// sharedBuckets reads the list of the buckets of default.yaml in which the file counts. Call it after reading the file's own.
+// sharedBuckets reads the field shared_buckets, which lists buckets of default.yaml. The file's own buckets must be read first.
 func (r *reader) sharedBuckets(v *value) {
 	items := r.oneOrMore(v, "bucket", "[monthly]")
 	if len(items) == 0 {
@@ -115,7 +116,7 @@ func (r *reader) bucketsOfDefaults(v *value) map[string]*policy.Bucket {
 func (r *reader) sharedBucket(item *value, defaults map[string]*policy.Bucket) *policy.Bucket {
 	b := defaults[item.text]
 	switch {
-	case defaults == nil: // that error is reported already
+	case defaults == nil: // bucketsOfDefaults has already added an error.
 		return nil
 	case b == nil:
 		remedy := "declare it there"
@@ -140,11 +141,12 @@ func (r *reader) canShare(name string) bool {
 	if r.namespace == "" {
 		return false
 	}
-	defaults, _ := r.defaults() // in a folder, default.yaml is valid before the other files are read
+	defaults, _ := r.defaults() // In a folder, default.yaml is known to be valid before the other files are read.
 	return defaults[name] != nil
 }
 
-// ofCluster returns a setting that applies to the whole cluster. In a namespace's file it adds an error, and returns nil.
+// ofCluster guards a setting that applies to the whole cluster. It returns v, except in a namespace's file, where it adds an
+// error and returns nil.
 func (r *reader) ofCluster(v *value) *value {
 	if v != nil && r.namespace != "" {
 		r.add(v.line, "%s applies to the whole cluster; move it to %s", v.name, DefaultFile)

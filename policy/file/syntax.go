@@ -57,8 +57,8 @@ func (r *reader) decodeText(source []byte) (text string, ok bool) {
 	return text, true
 }
 
-// blameLookalikes names a character from a web page or word processor, if there is one in or just
-// before a line with an error. By itself it is no error: notes may have it.
+// blameLookalikes adds an error for an odd space or a typographic quote in or just before a line that has an error. Such
+// characters come from web pages and word processors. They are no error by themselves, because notes may contain them.
 func (r *reader) blameLookalikes(source string) {
 	failed := map[int]bool{}
 	for _, p := range slices.Backward(r.errors) {

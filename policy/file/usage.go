@@ -10,7 +10,7 @@ import (
 
 const (
 	maxThresholds = 8
-	maxPercent    = 1000 // charges and shadow mode can exceed a limit
+	maxPercent    = 1000 // Charges and shadow mode can take a count beyond 100 %.
 )
 
 // usage reads whether a bucket is reported, and its thresholds for notices.

@@ -8,9 +8,9 @@ import "strconv"
 type kind uint8
 
 const (
-	other   kind = iota // nothing that a policy uses, such as a tag; the text names it
-	literal             // a number or a boolean
-	text                // with or without quotes
+	other   kind = iota // other is any value that no policy uses, such as a tag.
+	literal             // literal is a number or a boolean.
+	text                // text is a string, with or without quotes.
 	mapping
 	list
 )
