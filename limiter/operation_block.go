@@ -20,7 +20,7 @@ func (c *operationCall) blockOfAddress() time.Duration {
 	if err != nil { // the subject has no address
 		return 0
 	}
-	return max(c.engine.Cluster.Blocked(caller), c.engine.Cluster.Blocked(c.engine.Keys.Wider(from)))
+	return max(c.engine.Cluster.Blocked(caller), c.engine.Cluster.Blocked(c.engine.Keys.GroupHash(from)))
 }
 
 // refuseBlocked returns the decision for a blocked address, and records it.

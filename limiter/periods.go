@@ -98,7 +98,7 @@ func (l *Limiter) agreeOnPeriods(ctx context.Context, p *engine.InForce, periods
 	}
 	l.engine.Propose(ctx, p, list)
 	for i, of := range periods {
-		p.Rename(&of.item.plan, of.item.Request, of.step, list[i].Name)
+		p.BindToName(&of.item.plan, of.item.Request, of.step, list[i].Name)
 	}
 }
 

@@ -61,7 +61,7 @@ func (l *Limiter) blockedFor(plan *policy.Plan, from *policy.Caller) time.Durati
 	}
 	blocked := l.engine.Cluster.Blocked(plan.Caller)
 	if plan.Caller != 0 && l.engine.Cluster.HasBlocks() {
-		blocked = max(blocked, l.engine.Cluster.Blocked(l.engine.Keys.Wider(from)))
+		blocked = max(blocked, l.engine.Cluster.Blocked(l.engine.Keys.GroupHash(from)))
 	}
 	if plan.BlockedUntil != 0 {
 		blocked = max(blocked, time.Unix(0, plan.BlockedUntil).Sub(plan.Now))

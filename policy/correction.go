@@ -27,9 +27,9 @@ type Handle struct {
 
 // HandleOf returns the handle of a counter. ip is the address with which [Policy.CountersFor] has found it, if any.
 // An error is of type *FieldError.
-func (p *Policy) HandleOf(keys Keys, c *Counter, ip string, said Statement, in Arrival) (Handle, error) {
+func (p *Policy) HandleOf(keys Keys, c *Counter, ip string, stated Statement, in Arrival) (Handle, error) {
 	if c.Bucket.kind().Drains {
-		return p.handleOfRate(keys, c, ip, said, in)
+		return p.handleOfRate(keys, c, ip, stated, in)
 	}
 	b, now := c.Bucket, in.Now()
 	check := p.Peek(c, in.Overrides, now, nil)
@@ -52,23 +52,23 @@ func (p *Policy) HandleOf(keys Keys, c *Counter, ip string, said Statement, in A
 }
 
 // handleOfRate plans the counter of a rate limit again, with the plan or the limit that the operator states.
-func (p *Policy) handleOfRate(keys Keys, c *Counter, ip string, said Statement, in Arrival) (Handle, error) {
+func (p *Policy) handleOfRate(keys Keys, c *Counter, ip string, stated Statement, in Arrival) (Handle, error) {
 	b := c.Bucket
 	req := requestOf(SubjectsOf(c.Key), ip)
-	req.Caller.Flags = said.Flags
+	req.Caller.Flags = stated.Flags
 	if credential := c.Key.Value(names.Credential); credential != "" {
 		req.Caller.Credential = &credential
 	}
-	if said.Limit != nil {
-		if _, err := b.WithLimit(*said.Limit); err != nil {
+	if stated.Limit != nil {
+		if _, err := b.WithLimit(*stated.Limit); err != nil {
 			return Handle{}, fieldErrorf("limit", "%v", err)
 		}
-		req.Limits = map[string]int64{req.NameOf(b): *said.Limit}
+		req.Limits = map[string]int64{req.NameOf(b): *stated.Limit}
 	}
 	var h Handle
 	planned, ok := p.counterOf(keys, b, req, in)
 	if ok && planned.check.Rule.Bans() { // The customer has spent its units under the limit from before the ban.
-		h.LacksLimit = said.Flags == nil && said.Limit == nil
+		h.LacksLimit = stated.Flags == nil && stated.Limit == nil
 		in.Overrides = nil
 		planned, ok = p.counterOf(keys, b, req, in)
 	}
@@ -83,7 +83,7 @@ func (p *Policy) handleOfRate(keys Keys, c *Counter, ip string, said Statement, 
 	h.Check = planned.check
 	h.Check.Shadow = false
 	h.GuessesPlan = planned.guessesPlan
-	if b.linesUp() {
+	if b.givesTurns() {
 		h.Check.Wait = b.Wait
 	}
 	return h, nil

@@ -10,8 +10,8 @@ import (
 	"unicode/utf8"
 )
 
-// cutMark is in each value that [shortened] has cut.
-const cutMark = "…"
+// ellipsis is in each value that [shortened] has cut.
+const ellipsis = "…"
 
 // shortened returns a param's value in the form that a name stores. A value from a path can be longer than maxValue, and might
 // not fit into a record. The end of such a value becomes a hash, so that different customers stay apart. The count's key has the
@@ -21,11 +21,11 @@ func shortened(value string) string {
 		return value
 	}
 	hash := sha256.Sum256([]byte(value))
-	end := fmt.Sprintf("%s%x", cutMark, hash[:8])
+	end := fmt.Sprintf("%s%x", ellipsis, hash[:8])
 	return strings.ToValidUTF8(value[:maxValue-len(end)], "") + end
 }
 
-var shortenedEnd = regexp.MustCompile(cutMark + `[0-9a-f]{16}$`)
+var shortenedEnd = regexp.MustCompile(ellipsis + `[0-9a-f]{16}$`)
 
 // IsShortened reports whether a param's value looks like the result of shortening a longer value from a path.
 func (p *Policy) IsShortened(param, value string) bool {
@@ -42,10 +42,10 @@ func (p *Policy) IsShortened(param, value string) bool {
 	return false
 }
 
-// NameChecker returns a function that reports whether requests can still reach a counter that has a name. Records outlast a
+// ReachabilityTest returns a function that reports whether requests can still reach a counter that has a name. Records outlast a
 // change of the cluster's secret, but counts do not, so a name that was written under another secret leads to no count. The
 // function hashes the readable key again, and returns true if that key is incomplete. It is not safe for concurrent use.
-func (p *Policy) NameChecker(keys Keys) func(Counter) bool {
+func (p *Policy) ReachabilityTest(keys Keys) func(Counter) bool {
 	var credential string
 	req := &Request{Caller: Caller{Credential: &credential}}
 	plan := &Plan{Params: Params{}}
@@ -53,7 +53,7 @@ func (p *Policy) NameChecker(keys Keys) func(Counter) bool {
 	buffer := make([]byte, 0, 4*maxValue)
 	return func(c Counter) bool {
 		b, n, readable := c.Bucket, c.Name, c.Key
-		if strings.Contains(string(readable), cutMark) {
+		if strings.Contains(string(readable), ellipsis) {
 			return true
 		}
 		for _, name := range b.KeyParams {
@@ -84,10 +84,10 @@ func (p *Policy) NameChecker(keys Keys) func(Counter) bool {
 	}
 }
 
-// IsShared reports whether a counter that has a name is the single count of all callers: its bucket has an empty key, and no
+// IsKeyless reports whether a counter that has a name is the single count of all callers: its bucket has an empty key, and no
 // placeholder is filled. An empty readable key does not prove that, because a name from before the bucket was reported has an
 // empty key, too.
-func (c *Counter) IsShared(keys Keys) bool {
+func (c *Counter) IsKeyless(keys Keys) bool {
 	b := c.Bucket
 	if len(b.Parts()) > 0 {
 		return false

@@ -67,7 +67,7 @@ func (p *Policy) PlanDescriptors(keys Keys, domain string, descriptors []Descrip
 		case slices.Contains(replaced, r.Limit.Name):
 			plans[i].Rule = nil
 		default:
-			plans[i].Check = keys.descriptorCheck(domain, &descriptors[i], r, r.Limit.Rule, p.formers[r.Bucket])
+			plans[i].Check = keys.descriptorCheck(domain, &descriptors[i], r, r.Limit.Rule, p.formerWindows[r.Bucket])
 		}
 	}
 	return plans
@@ -75,7 +75,7 @@ func (p *Policy) PlanDescriptors(keys Keys, domain string, descriptors []Descrip
 
 // ownCheck returns the check of a descriptor whose own limit replaces a rule, which may be nil.
 func (p *Policy) ownCheck(keys Keys, domain string, d *Descriptor, replaced *DescriptorRule) leaky.Check {
-	if replaced != nil && p.formers[replaced.Bucket] == d.Own.Window() {
+	if replaced != nil && p.formerWindows[replaced.Bucket] == d.Own.Window() {
 		// The descriptor must not use the rule's former count, because each check of the rule would empty that count.
 		domain += "\x00own"
 	}
@@ -87,8 +87,8 @@ func (p *Policy) ownCheck(keys Keys, domain string, d *Descriptor, replaced *Des
 //
 // Clients can invent any number of values, so these counts use the capacity for invented keys.
 func (k Keys) descriptorCheck(domain string, d *Descriptor, matched *DescriptorRule, rule leaky.Rule, formerWindow time.Duration) leaky.Check {
-	var room [512]byte
-	key := appendPart(appendPart(room[:0], "descriptor"), domain)
+	var buffer [512]byte
+	key := appendPart(appendPart(buffer[:0], "descriptor"), domain)
 	for _, e := range slices.Backward(d.Entries) {
 		if matched != nil {
 			if matched.ShareThreshold {

@@ -70,12 +70,12 @@ func keyingOf(b *Bucket) keying {
 	if !b.Period.IsZero() {
 		k.shape = shapeOf(b.Name, keyText(b.Parts(), b.KeyParams), b.Window())
 	}
-	if b.linesUp() {
+	if b.givesTurns() {
 		k.rank = 2
 	}
 	k.nameHash = leaky.BucketHash(b.Name)
 	k.windows = b.keyWindows()
-	k.ordinary = b.ruleFor(brought{ownLimit: names.NoLimit}, nil, nil)
+	k.ordinary = b.ruleFor(statedLimit{ownLimit: names.NoLimit}, nil, nil)
 	return k
 }
 
@@ -85,8 +85,8 @@ func shapeOf(name, key string, length time.Duration) uint64 {
 	return binary.BigEndian.Uint64(sum[:])
 }
 
-// linesUp reports whether the bucket delays requests that can wait, instead of refusing them.
-func (b *Bucket) linesUp() bool { return b.Wait > 0 && !b.Shadow }
+// givesTurns reports whether the bucket delays requests that can wait, instead of refusing them.
+func (b *Bucket) givesTurns() bool { return b.Wait > 0 && !b.Shadow }
 
 const webhookID, webhookToken = "webhook_id", "token"
 

@@ -41,11 +41,11 @@
 //	holds.go                       the tickets of slots, and the holds that carry them to a release
 //	receipt.go, refund.go          what a take has spent, and how it is given back
 //	periods.go, calendars.go       the running period of a quota, and the calendars that define it
-//	bill.go                        the counts by which a customer may be billed, which are never approximate
+//	billed.go                      the counts by which a customer may be billed, which are never approximate
 //
 // A single customer:
 //
-//	terms.go, claim.go                   its overrides, and what its requests bring along
+//	terms.go, claim.go                   its overrides, and what its requests state
 //	namespace_plans.go                   which of its plans apply in which namespace
 //	customer.go                          its counters and their readable keys
 //	customer_names.go                    long values in the names of its counters, and whether requests can reach a name
@@ -54,7 +54,7 @@
 //
 // Calls that name no route:
 //
-//	limit.go                                     checks that bring their own limit
+//	limit.go                                     checks that state their own limit
 //	operation.go, operation_plan.go, subject.go  operations, their checks and their requests
 //	tries.go                                     the tries that a lockout counts before it learns of a failure
 //	domain.go, descriptor.go, wildcard.go        Envoy's rules, its descriptors, and patterns of values
@@ -63,7 +63,7 @@
 // Edits of a policy:
 //
 //	former.go, former_plans.go  former windows, whose used units still count
-//	counter.go, refill.go       what a count depends on, and the edits that make it begin anew
+//	signature.go, refill.go     what a count depends on, and the edits that make it start again
 //	replacement.go              quotas whose old counts an edit leaves behind
 //	move.go                     limits that move between default.yaml and another file
 //	dormant.go                  what a node remembers of a file that is invalid at its start

@@ -17,10 +17,10 @@ import (
 type dormant struct {
 	// windows has the windows of all rules that the policy lacks, because their IDs do not reveal a namespace.
 	windows windowHistory
-	// counters describes the periods and long quotas, and unreported names those of the periods that lack report.
-	counters   []counter
+	// signatures describes the periods and long quotas, and unreported names those of the periods that lack report.
+	signatures []signature
 	unreported []string
-	// quotas has the same counters as [Policy.DormantQuotas] returns them.
+	// quotas has the same quotas, in the form that [Policy.DormantQuotas] returns.
 	quotas []DormantQuota
 }
 
@@ -44,18 +44,18 @@ func (p *Policy) keepDormantWindows(history windowHistory) {
 	}
 }
 
-// appendDormantRecords appends the dormant windows in the format of [Policy.EncodeWindows], one entry for each rule.
-func (p *Policy) appendDormantRecords(dst []byte) []byte {
+// appendDormantEntries appends the dormant windows in the format of [Policy.EncodeWindows], one entry for each rule.
+func (p *Policy) appendDormantEntries(dst []byte) []byte {
 	for _, id := range slices.Sorted(maps.Keys(p.dormant.windows)) {
 		windows := p.dormant.windows[id]
-		dst = namedRule{id: id}.appendRecord(dst, windows[:min(len(windows), maxRecordWindows)]...)
+		dst = namedRule{id: id}.appendEntry(dst, windows[:min(len(windows), maxEntryWindows)]...)
 	}
 	return dst
 }
 
-// keepDormantCounters remembers the signatures of an earlier policy that belong to unavailable namespaces. It returns the other
+// keepDormantSignatures remembers the signatures of an earlier policy that belong to unavailable namespaces. It returns the other
 // signatures, with which the caller can compare the policy. The policy must already have the calendars of the earlier one.
-func (p *Policy) keepDormantCounters(earlier []counter, unreported []string) (others []counter) {
+func (p *Policy) keepDormantSignatures(earlier []signature, unreported []string) (others []signature) {
 	p.dormant = dormant{windows: p.dormant.windows}
 	for _, c := range earlier {
 		if !p.isUnavailable(c.Namespace) {
@@ -63,7 +63,7 @@ func (p *Policy) keepDormantCounters(earlier []counter, unreported []string) (ot
 			continue
 		}
 		if c.isSaved() {
-			p.dormant.counters = append(p.dormant.counters, c)
+			p.dormant.signatures = append(p.dormant.signatures, c)
 			p.dormant.quotas = append(p.dormant.quotas, p.dormantQuota(c, !slices.Contains(unreported, c.Name)))
 		}
 		if slices.Contains(unreported, c.Name) {
@@ -86,7 +86,7 @@ type DormantQuota struct {
 // Has reports whether a name belongs to the quota.
 func (q *DormantQuota) Has(n names.Name) bool { return n.Bucket() == q.shape }
 
-func (p *Policy) dormantQuota(c counter, mayReport bool) DormantQuota {
+func (p *Policy) dormantQuota(c signature, mayReport bool) DormantQuota {
 	q := DormantQuota{Name: c.Name, ID: c.id()}
 	if c.Period != "" {
 		q.Period = p.calendars[calendar.Key{Bucket: c.Name, Length: c.length()}].Own

@@ -51,15 +51,15 @@ func (p *Policy) planWindows(b *Bucket, age time.Duration) (windows []time.Durat
 
 // HasOtherWindows reports whether a customer's count may be stored under the window of another plan, or of an earlier policy.
 func (p *Policy) HasOtherWindows(b *Bucket) bool {
-	return p.formers[b.Name] != 0 || len(p.planWindows(b, 0)) > 0
+	return p.formerWindows[b.Name] != 0 || len(p.planWindows(b, 0)) > 0
 }
 
-// rememberPlans sets formerPlans to the plans' windows in the history that the policy no longer uses. p.formers must be set
+// rememberPlans sets formerPlans to the plans' windows in the history that the policy no longer uses. p.formerWindows must be set
 // first.
 func (p *Policy) rememberPlans(history windowHistory) {
 	p.formerPlans = nil
 	for _, b := range p.bucketsThatCarry() {
-		known := append([]time.Duration{0, b.Window(), p.formers[b.Name]}, b.windows...)
+		known := append([]time.Duration{0, b.Window(), p.formerWindows[b.Name]}, b.windows...)
 		gone := slices.DeleteFunc(slices.Clone(history[plansID(b)]), func(w time.Duration) bool { return slices.Contains(known, w) })
 		if len(gone) == 0 {
 			continue
@@ -71,11 +71,11 @@ func (p *Policy) rememberPlans(history windowHistory) {
 	}
 }
 
-// appendPlanRecords appends an entry in the format of [Policy.EncodeWindows] for each bucket that has planWindows.
-func (p *Policy) appendPlanRecords(dst []byte, age time.Duration) []byte {
+// appendPlanEntries appends an entry in the format of [Policy.EncodeWindows] for each bucket that has planWindows.
+func (p *Policy) appendPlanEntries(dst []byte, age time.Duration) []byte {
 	for _, b := range p.bucketsThatCarry() {
 		if windows := p.planWindows(b, age); len(windows) > 0 {
-			dst = namedRule{id: plansID(b), rule: b.Rule}.appendRecord(dst, windows[:min(len(windows), maxRecordWindows)]...)
+			dst = namedRule{id: plansID(b), rule: b.Rule}.appendEntry(dst, windows[:min(len(windows), maxEntryWindows)]...)
 		}
 	}
 	return dst

@@ -24,8 +24,8 @@ const (
 	HeaderLocale      = "x-weir-locale"
 )
 
-// Believes reports whether a proxy with that address may identify callers.
-func (f *ForwardAuth) Believes(proxy netip.Addr) bool {
+// Trusts reports whether a proxy with that address may identify callers.
+func (f *ForwardAuth) Trusts(proxy netip.Addr) bool {
 	return contains(f.From, clientip.Unmap(proxy))
 }
 

@@ -37,9 +37,9 @@ func (c *Caller) appendCaller(key []byte, addr netip.Addr, ipv6Prefix int) []byt
 	return key
 }
 
-// Owner returns the hash of a caller's account, whatever the credential is. Without an account, it returns the hash of the
+// AccountHash returns the hash of a caller's account, whatever the credential is. Without an account, it returns the hash of the
 // address, like [Policy.Caller].
-func (p *Policy) Owner(k Keys, c *Caller) uint64 {
+func (p *Policy) AccountHash(k Keys, c *Caller) uint64 {
 	if c.Account != "" {
 		return k.hashSubject(appendPart(appendPart(nil, "account"), c.Account))
 	}
@@ -49,7 +49,7 @@ func (p *Policy) Owner(k Keys, c *Caller) uint64 {
 
 // Caller returns the hash of a caller, as in [Plan.Caller]. An error is of type *FieldError.
 func (p *Policy) Caller(k Keys, c *Caller) (uint64, error) {
-	if err := c.check(p.AllCredentials()); err != nil {
+	if err := c.validate(p.AllCredentials()); err != nil {
 		return 0, err
 	}
 	addr, usable := parseIP(c.IP)
@@ -59,10 +59,10 @@ func (p *Policy) Caller(k Keys, c *Caller) (uint64, error) {
 	return k.hashSubject(c.appendCaller(nil, addr, p.ClientIP.IPv6Prefix)), nil
 }
 
-// Wider returns the hash under which operators can block a group that includes the caller, or 0 if there is no such group. For an
+// GroupHash returns the hash under which operators can block a group that includes the caller, or 0 if there is no such group. For an
 // address, the group is its network. For a bearer token, it is all tokens of the account, which a token without an application stands
 // for.
-func (k Keys) Wider(c *Caller) uint64 {
+func (k Keys) GroupHash(c *Caller) uint64 {
 	if c.Account == "" {
 		if addr, ok := parseIP(c.IP); ok {
 			return k.Subnet(addr)

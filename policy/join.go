@@ -129,7 +129,7 @@ func (ns *Namespace) indexBuckets() {
 		if b.CountsCost() && b.Cost == "" {
 			ns.countsCost = true
 		}
-		if b.linesUp() {
+		if b.givesTurns() {
 			ns.waits = true
 		}
 	}

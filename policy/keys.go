@@ -34,8 +34,10 @@ func NewKeys(secret [16]byte, partitions int) Keys {
 	}
 }
 
-// Mark returns a number that identifies the secret without revealing it.
-func (k Keys) Mark() uint64 { return siphash.Hash(k.k0, k.k1, []byte("weir: mark of the hash key")) }
+// SecretID returns a number that identifies the secret without revealing it.
+func (k Keys) SecretID() uint64 {
+	return siphash.Hash(k.k0, k.k1, []byte("weir: mark of the hash key"))
+}
 
 // ForLimitsOf returns the Keys for the calls of /v1/check in a namespace. Each namespace hashes such keys with a secret of its
 // own, so that no key or group leads to another namespace's count.

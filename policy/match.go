@@ -40,20 +40,20 @@ func newMatcher(prefixes []string, routes []*Route) matcher {
 			at = new(branch)
 			m.roots[route.Method] = at
 		}
-		at.plant(route, m.suffixes)
+		at.insert(route, m.suffixes)
 	}
 	for _, route := range routes {
 		if route.Method == AnyMethod {
 			for _, root := range m.roots {
-				root.plant(route, m.suffixes)
+				root.insert(route, m.suffixes)
 			}
 		}
 	}
 	return m
 }
 
-// plant adds a route below the branch, and notes the suffixes of its parameters.
-func (b *branch) plant(route *Route, suffixes map[string]bool) {
+// insert adds a route below the branch, and notes the suffixes of its parameters.
+func (b *branch) insert(route *Route, suffixes map[string]bool) {
 	for segment := range strings.SplitSeq(route.Path[1:], "/") {
 		switch {
 		case segment == "*": // A * is always the last segment.

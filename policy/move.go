@@ -12,7 +12,7 @@ import (
 
 // moved returns the limits that an edit has moved between default.yaml and another file. had and has are the signatures before
 // and after the edit, by name.
-func moved(had, has map[string][]counter) (changes []counterChange) {
+func moved(had, has map[string][]signature) (changes []signatureChange) {
 	for own, inDefault := range replacing(has, had) {
 		changes = append(changes, moveOf(inDefault, own))
 	}
@@ -22,15 +22,15 @@ func moved(had, has map[string][]counter) (changes []counterChange) {
 	return changes
 }
 
-func moveOf(before, after counter) counterChange {
-	return counterChange{before, after, fmt.Sprintf("it is in another file than %q, whose counts do not carry over", before.Name)}
+func moveOf(before, after signature) signatureChange {
+	return signatureChange{before, after, fmt.Sprintf("it is in another file than %q, whose counts do not carry over", before.Name)}
 }
 
 // replacing compares the signatures of two policies. It yields each limit of a namespace that only the first policy has, together
 // with its counterpart in the other policy's default.yaml. The counterpart has the same name in its file, and either the first
 // policy lacks it, or the namespace shares it.
-func replacing(one, other map[string][]counter) iter.Seq2[counter, counter] {
-	return func(yield func(own, inDefault counter) bool) {
+func replacing(one, other map[string][]signature) iter.Seq2[signature, signature] {
+	return func(yield func(own, inDefault signature) bool) {
 		for _, name := range slices.Sorted(maps.Keys(one)) {
 			own := one[name][0]
 			if own.Namespace == "" || other[name] != nil {

@@ -84,14 +84,14 @@ func (p *Policy) PlanOperation(keys Keys, o *Operation, req *OperationRequest) (
 		return OperationPlan{}, fieldErrorf("action", "no rule of %s has the action %s", o.Name, action)
 	}
 	ns := p.NamespaceOfRule(rules[0])
-	if err := ns.checkTest(req.Test); err != nil {
+	if err := ns.validateTest(req.Test); err != nil {
 		return OperationPlan{}, err
 	}
 	delay, err := parseDelay(action, req.Delay)
 	if err != nil {
 		return OperationPlan{}, err
 	}
-	if err := o.checkSubject(&req.Subject); err != nil {
+	if err := o.validateSubject(&req.Subject); err != nil {
 		return OperationPlan{}, err
 	}
 	planner := operationPlanner{policy: p, namespace: ns, keys: keys, action: action, delay: delay, subject: &req.Subject}
@@ -99,7 +99,7 @@ func (p *Policy) PlanOperation(keys Keys, o *Operation, req *OperationRequest) (
 	if req.Params != nil {
 		planner.params = *req.Params
 	}
-	if err := firstError(planner.params, checkParam); err != nil {
+	if err := firstError(planner.params, validateParam); err != nil {
 		return OperationPlan{}, err
 	}
 	checks, err := planner.checks(rules)
@@ -130,8 +130,8 @@ func parseDelay(action Action, text string) (time.Duration, error) {
 	return delay, nil
 }
 
-// checkSubject validates the fields of a subject that are not parts of a key.
-func (o *Operation) checkSubject(s *Subject) error {
+// validateSubject validates the fields of a subject that are not parts of a key.
+func (o *Operation) validateSubject(s *Subject) error {
 	var paths []string
 	for _, rule := range o.Rules {
 		if rule.SlowMode && s.Interval != nil && (*s.Interval < 0 || *s.Interval > maxInterval) {
@@ -241,7 +241,7 @@ func (p *operationPlanner) check(rule *OperationRule) (leaky.Check, error) {
 	if err != nil {
 		return leaky.Check{}, err
 	}
-	check := p.keys.check(p.keys.hashSubject(first), key, p.subject.isInvented(rule.Key), rule.Rule, p.policy.formers[rule.Label])
+	check := p.keys.check(p.keys.hashSubject(first), key, p.subject.isInvented(rule.Key), rule.Rule, p.policy.formerWindows[rule.Label])
 	if p.action == Take || p.action == Peek {
 		check.PeekOnly = rule.Kind == LockoutRule || rule.Kind == AfterIssue || rule.Kind == Imposed
 	}

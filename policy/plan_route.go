@@ -11,7 +11,7 @@ import (
 
 // planRequest adds the checks of a request that names a route, a path or buckets.
 func (ns *Namespace) planRequest(plan *Plan, keys Keys, req *Request) error {
-	if err := req.check(plan.names.credentials); err != nil {
+	if err := req.validate(plan.catalog.credentials); err != nil {
 		return err
 	}
 	action, err := req.action()
@@ -21,7 +21,7 @@ func (ns *Namespace) planRequest(plan *Plan, keys Keys, req *Request) error {
 	if err := plan.readUndo(req, action); err != nil {
 		return err
 	}
-	if err := req.checkPlace(action); err != nil {
+	if err := req.validatePlace(action); err != nil {
 		return err
 	}
 	plan.Action = action
@@ -58,13 +58,13 @@ func (ns *Namespace) planTarget(plan *Plan, keys Keys, req *Request, method, tar
 	if plan.matches, err = ns.appendMatches(plan.matches, method, target); err != nil {
 		return err
 	}
-	if err := req.Caller.check(plan.names.credentials); err != nil {
+	if err := req.Caller.validate(plan.catalog.credentials); err != nil {
 		return err
 	}
 	if req.Route != "" { // An earlier call has set Route, and the parameters of another path.
 		req.Params = nil
 	}
-	if err := firstError(req.Params, checkParam); err != nil {
+	if err := firstError(req.Params, validateParam); err != nil {
 		return err
 	}
 	err = ns.planPath(plan, keys, req)

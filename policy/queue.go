@@ -48,8 +48,8 @@ func (s Seconds) MarshalJSON() ([]byte, error) {
 	return strconv.AppendFloat(nil, time.Duration(s).Seconds(), 'f', 3, 64), nil
 }
 
-// checkPlace returns an error if the fields place and waited do not fit a request with this action.
-func (r *Request) checkPlace(action leaky.Action) error {
+// validatePlace returns an error if the fields place and waited do not fit a request with this action.
+func (r *Request) validatePlace(action leaky.Action) error {
 	switch {
 	case r.Place == "" && r.Waited == 0:
 		return nil

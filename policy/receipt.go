@@ -21,8 +21,8 @@ import (
 // maxReceipt is the greatest length of a receipt, in bytes.
 const maxReceipt = 1024
 
-// A share is what a take has spent in one count.
-type share struct {
+// A spending is what a take has spent in one count.
+type spending struct {
 	bucket *Bucket // bucket is nil in a share that was read from a receipt.
 	count  uint64  // count identifies the count by its [Keys.countID].
 	units  int64
@@ -42,33 +42,33 @@ func (k Keys) countID(b *Bucket, key []byte, invented bool, keyWindow time.Durat
 	return k.fingerprint(append(key, b.kind().Field.String()...), invented)
 }
 
-// shareIn returns the plan's spending in a count, or nil.
-func (p *Plan) shareIn(count uint64) *share {
-	if at := slices.IndexFunc(p.shares, func(s share) bool { return s.count == count }); at >= 0 {
-		return &p.shares[at]
+// spendingIn returns the plan's spending in a count, or nil.
+func (p *Plan) spendingIn(count uint64) *spending {
+	if at := slices.IndexFunc(p.spendings, func(s spending) bool { return s.count == count }); at >= 0 {
+		return &p.spendings[at]
 	}
 	return nil
 }
 
-// noteShare notes what a take spends in a count. As in [Plan.dropRepeated], the higher of two costs counts.
-func (p *Plan) noteShare(b *Bucket, count uint64, units int64, chosen *choice) {
-	if s := p.shareIn(count); s != nil {
+// noteSpending notes what a take spends in a count. As in [Plan.dropRepeated], the higher of two costs counts.
+func (p *Plan) noteSpending(b *Bucket, count uint64, units int64, chosen *choice) {
+	if s := p.spendingIn(count); s != nil {
 		s.units = max(s.units, units)
 		return
 	}
 	// A bucket in shadow mode counts even with a limit of 0.
-	s := share{bucket: b, count: count, units: units, limit: max(chosen.Limit(), 1)}
+	s := spending{bucket: b, count: count, units: units, limit: max(chosen.Limit(), 1)}
 	if b.kind().Drains {
 		s.window = chosen.Window()
 		s.keyWindow = chosen.keyWindow
 	}
-	p.shares = append(p.shares, s)
+	p.spendings = append(p.spendings, s)
 }
 
 // Receipt returns the value for [Request].Receipts that undoes the plan's take in a bucket with RefundOn.
 func (p *Plan) Receipt(b *Bucket) string {
 	raw := make([]byte, 0, 48)
-	for _, s := range p.shares {
+	for _, s := range p.spendings {
 		if s.bucket != b {
 			continue
 		}
@@ -80,8 +80,8 @@ func (p *Plan) Receipt(b *Bucket) string {
 	return string(base64.RawURLEncoding.AppendEncode(make([]byte, 0, 64), raw))
 }
 
-// appendShares appends the spendings in a receipt, and reports whether the receipt is valid.
-func appendShares(dst []share, receipt string) (_ []share, ok bool) {
+// appendSpendings appends the spendings in a receipt, and reports whether the receipt is valid.
+func appendSpendings(dst []spending, receipt string) (_ []spending, ok bool) {
 	if len(receipt) > maxReceipt {
 		return dst, false
 	}
@@ -101,7 +101,7 @@ func appendShares(dst []share, receipt string) (_ []share, ok bool) {
 			numbers[i] = int64(n)
 			raw = raw[size:]
 		}
-		dst = append(dst, share{count: count, units: numbers[0], limit: numbers[1], window: time.Duration(numbers[2]), keyWindow: time.Duration(numbers[3])})
+		dst = append(dst, spending{count: count, units: numbers[0], limit: numbers[1], window: time.Duration(numbers[2]), keyWindow: time.Duration(numbers[3])})
 	}
 	return dst, len(raw) == 0
 }

@@ -21,7 +21,7 @@ type Refill struct {
 func (p *Policy) Refills() []Refill { return p.refills }
 
 // noteChanges sets the refills and replacements that follow from changed signatures. calendars belongs to the earlier policy.
-func (p *Policy) noteChanges(changes []counterChange, calendars calendar.Book) {
+func (p *Policy) noteChanges(changes []signatureChange, calendars calendar.Book) {
 	p.refills = nil
 	for _, change := range changes {
 		p.refills = append(p.refills, Refill{change.after.Name, change.reason})
@@ -29,40 +29,40 @@ func (p *Policy) noteChanges(changes []counterChange, calendars calendar.Book) {
 	p.replacements = replacementsAmong(changes, calendars)
 }
 
-// counterChange explains why a limit does not find the counts of the limit that it replaces.
-type counterChange struct {
-	before, after counter
+// signatureChange explains why a limit does not find the counts of the limit that it replaces.
+type signatureChange struct {
+	before, after signature
 	reason        string
 }
 
-// compareCounters returns the limits whose counts start again after an edit.
-func compareCounters(before, after []counter) (changes []counterChange) {
+// compareSignatures returns the limits whose counts start again after an edit.
+func compareSignatures(before, after []signature) (changes []signatureChange) {
 	had, has := byName(before), byName(after)
-	var added []counter
+	var added []signature
 	for _, c := range after {
-		same := func(old counter) bool { return c.difference(old) == "" }
+		same := func(old signature) bool { return c.difference(old) == "" }
 		switch olds := had[c.Name]; {
 		case len(olds) == 0:
 			added = append(added, c)
 		case !slices.ContainsFunc(olds, same):
-			changes = append(changes, counterChange{olds[0], c, c.difference(olds[0])})
+			changes = append(changes, signatureChange{olds[0], c, c.difference(olds[0])})
 		}
 	}
-	removed := slices.DeleteFunc(slices.Clone(before), func(c counter) bool { return has[c.Name] != nil })
+	removed := slices.DeleteFunc(slices.Clone(before), func(c signature) bool { return has[c.Name] != nil })
 	moves := moved(had, has)
 	hasMoved := make(map[string]bool)
 	for _, m := range moves {
 		hasMoved[m.before.Name] = true
 		hasMoved[m.after.Name] = true
 	}
-	isMoved := func(c counter) bool { return hasMoved[c.Name] }
+	isMoved := func(c signature) bool { return hasMoved[c.Name] }
 	return slices.Concat(changes, moves, renamed(slices.DeleteFunc(removed, isMoved), slices.DeleteFunc(added, isMoved)))
 }
 
 // byName indexes signatures by name. A name can have several, because two rules of a domain can have the same name.
-func byName(counters []counter) map[string][]counter {
-	index := make(map[string][]counter, len(counters))
-	for _, c := range counters {
+func byName(signatures []signature) map[string][]signature {
+	index := make(map[string][]signature, len(signatures))
+	for _, c := range signatures {
 		index[c.Name] = append(index[c.Name], c)
 	}
 	return index
@@ -71,14 +71,14 @@ func byName(counters []counter) map[string][]counter {
 // renamed returns the added limits that replace removed ones. A policy does not declare renames, so renamed guesses them in four
 // passes. It pairs signatures that differ only by name, then signatures of the same kind, and then long quotas with the same key,
 // each within one namespace. Last, it pairs signatures that differ only by their file.
-func renamed(removed, added []counter) (changes []counterChange) {
-	for _, traits := range []func(counter) counter{
-		func(c counter) counter { c.Name, c.Period, c.SharedBy = "", "", ""; return c },
-		func(c counter) counter { return counter{Kind: c.Kind, Namespace: c.Namespace} },
+func renamed(removed, added []signature) (changes []signatureChange) {
+	for _, traits := range []func(signature) signature{
+		func(c signature) signature { c.Name, c.Period, c.SharedBy = "", "", ""; return c },
+		func(c signature) signature { return signature{Kind: c.Kind, Namespace: c.Namespace} },
 		keyOfLongQuota,
 		withoutFile,
 	} {
-		candidates, paired := make(map[counter][]counter), make(map[string]bool)
+		candidates, paired := make(map[signature][]signature), make(map[string]bool)
 		for _, c := range removed {
 			candidates[traits(c)] = append(candidates[traits(c)], c)
 		}
@@ -88,27 +88,27 @@ func renamed(removed, added []counter) (changes []counterChange) {
 				continue
 			}
 			candidates[traits(c)], paired[c.Name], paired[olds[0].Name] = olds[1:], true, true
-			if c.shared == "" || c.difference(olds[0]) != "" { // A rule with the field counter keeps its counts under that name.
+			if c.counterName == "" || c.difference(olds[0]) != "" { // A rule with the field counter keeps its counts under that name.
 				reason := fmt.Sprintf("its name is new, and the counts of the removed %q do not carry over", olds[0].Name)
-				changes = append(changes, counterChange{olds[0], c, reason})
+				changes = append(changes, signatureChange{olds[0], c, reason})
 			}
 		}
-		isPaired := func(c counter) bool { return paired[c.Name] }
+		isPaired := func(c signature) bool { return paired[c.Name] }
 		removed, added = slices.DeleteFunc(removed, isPaired), slices.DeleteFunc(added, isPaired)
 	}
 	return changes
 }
 
 // keyOfLongQuota reduces the signature of a long quota to its key and namespace. It returns any other signature unchanged.
-func keyOfLongQuota(c counter) counter {
+func keyOfLongQuota(c signature) signature {
 	if !c.isLongQuota() {
 		return c
 	}
-	return counter{Key: c.Key, Namespace: c.Namespace}
+	return signature{Key: c.Key, Namespace: c.Namespace}
 }
 
 // withoutFile removes the namespace from a signature, so that the signature stays equal if its file is renamed.
-func withoutFile(c counter) counter {
+func withoutFile(c signature) signature {
 	c.Name = strings.TrimPrefix(c.Name, Qualify(c.Namespace, ""))
 	c.Namespace = ""
 	return c

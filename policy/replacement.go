@@ -27,8 +27,8 @@ type Replacement struct {
 // change.
 type BucketID uint64
 
-func (c counter) id() BucketID {
-	return BucketID(ruleID("counter", fmt.Sprintf("%q %q %q %d", c.Name, c.Kind, c.Key, c.Length)))
+func (s signature) id() BucketID {
+	return BucketID(ruleID("counter", fmt.Sprintf("%q %q %q %d", s.Name, s.Kind, s.Key, s.Length)))
 }
 
 // Replacements returns the periods and long quotas that do not keep the counts of the policy before, see [Policy.After] and
@@ -38,7 +38,7 @@ func (p *Policy) Replacements() []Replacement { return p.replacements }
 // BucketsByID returns the policy's buckets, except for the global ones, by their IDs.
 func (p *Policy) BucketsByID() map[BucketID]*Bucket {
 	buckets := make(map[BucketID]*Bucket, len(p.Buckets))
-	for i, c := range p.bucketCounters() {
+	for i, c := range p.bucketSignatures() {
 		buckets[c.id()] = p.Buckets[i]
 	}
 	return buckets
@@ -57,7 +57,7 @@ func (r *Replacement) CountsEnd(editedAt time.Time) time.Time {
 }
 
 // replacementsAmong returns the changes that concern periods and long quotas. calendars belongs to the earlier policy.
-func replacementsAmong(changes []counterChange, calendars calendar.Book) (replacements []Replacement) {
+func replacementsAmong(changes []signatureChange, calendars calendar.Book) (replacements []Replacement) {
 	for _, change := range changes {
 		old, next := change.before, change.after
 		isUnrelated := old.Name != next.Name && old.Key != next.Key && old.length() != next.length()

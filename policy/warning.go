@@ -49,7 +49,7 @@ func (p *planner) warnOfCost(b *Bucket, buckets []*Bucket) {
 // warning.
 func (p *Plan) warnOfReceipts(req *Request) {
 	for _, name := range req.Undo {
-		if b, ok := p.names.bucketOrGlobal(name); ok && !slices.Contains(p.Buckets, b) {
+		if b, ok := p.catalog.bucketOrGlobal(name); ok && !slices.Contains(p.Buckets, b) {
 			p.Warning = Warning{b, "has refunded nothing, because its receipt is for another count; " +
 				"send the caller, route and params of the take"}
 			return

@@ -133,7 +133,7 @@ func (c *Correction) Subjects() []Subject {
 
 // validate returns the bucket of a valid correction, and the end of its period if the bucket has one.
 func (c *Correction) validate(p *policy.Policy) (b *policy.Bucket, ends time.Time, err error) {
-	if err := p.CheckAvailable(c.Bucket); err != nil {
+	if err := p.RequireAvailable(c.Bucket); err != nil {
 		return nil, ends, err
 	}
 	b, exists := p.BucketOrGlobal(c.Bucket)

@@ -20,7 +20,7 @@ func paced(r *engine.Reader) *engine.Reader {
 func (sv *Service) named(r *engine.Reader, s engine.Selection) iter.Seq[engine.Count] {
 	return engine.Only(r.Reported(s), func(c *engine.Count) bool {
 		if c.Key == "" {
-			return c.IsShared(sv.engine.Keys)
+			return c.IsKeyless(sv.engine.Keys)
 		}
 		return hasReadableKey(c)
 	})

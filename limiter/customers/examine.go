@@ -147,7 +147,7 @@ func (r *examiner) unexamined(unknown []*policy.Bucket, rules []string) (list []
 		}
 	}
 	list = slices.DeleteFunc(list, func(name string) bool { return !r.asks(name) })
-	if r.Bucket != "" && r.Policy.CheckAvailable(r.Bucket) != nil {
+	if r.Bucket != "" && r.Policy.RequireAvailable(r.Bucket) != nil {
 		return []string{r.Bucket}
 	}
 	if r.Bucket != "" {

@@ -18,7 +18,9 @@ func (sv *Service) Caller(c *policy.Caller) (uint64, error) {
 func (sv *Service) Subnet(addr netip.Addr) uint64 { return sv.engine.Keys.Subnet(addr) }
 
 // Owner returns the hash of an account or an address, for [Service.Refusals].
-func (sv *Service) Owner(c *policy.Caller) uint64 { return sv.engine.Policy().Owner(sv.engine.Keys, c) }
+func (sv *Service) Owner(c *policy.Caller) uint64 {
+	return sv.engine.Policy().AccountHash(sv.engine.Keys, c)
+}
 
 // Value returns the hash of a param or a descriptor's entry, for a [Search]. The key of a check is a value without name.
 func (sv *Service) Value(name, value string) uint64 {

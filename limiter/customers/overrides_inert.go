@@ -120,7 +120,7 @@ func (all scopes) inertAmounts(s *scope, o *Override) (errs []*policy.FieldError
 // whyAmountIsInert says why a bucket cannot have a limit or an extra for the subject, or returns "".
 func (all scopes) whyAmountIsInert(s *scope, subject Subject, bucket string, amount int64) string {
 	b, ok := all.policy.BucketOrGlobal(bucket)
-	if !ok && all.policy.CheckAvailable(bucket) != nil {
+	if !ok && all.policy.RequireAvailable(bucket) != nil {
 		return ""
 	}
 	if !ok {

@@ -23,7 +23,7 @@ func (l *refusalLog) refuse(t testing.TB, from policy.Caller, route string, at t
 
 // routes returns the routes of an account's refusals, with their number.
 func (l *refusalLog) routes(account string, now time.Time) (routes string) {
-	for _, r := range l.of(new(policy.Policy).Owner(policy.NewKeys([16]byte{}, 1021), &policy.Caller{Account: account}), now) {
+	for _, r := range l.of(new(policy.Policy).AccountHash(policy.NewKeys([16]byte{}, 1021), &policy.Caller{Account: account}), now) {
 		routes += fmt.Sprint(r.Route, "=", r.Count, " ")
 	}
 	return routes

@@ -153,14 +153,14 @@ func (r *Refused) newEntry(at time.Time, rules *policy.Policy, keys policy.Keys)
 	}
 	var address uint64
 	if slices.ContainsFunc(r.parts, func(p policy.KeyPart) bool { return p == policy.KeyIP || p == policy.KeyIP64 || p == policy.KeySubnet }) {
-		address = rules.Owner(keys, &policy.Caller{IP: ip})
+		address = rules.AccountHash(keys, &policy.Caller{IP: ip})
 	}
 	var account string
 	if r.showsAccount {
 		account = strings.Clone(strings.ToValidUTF8(r.From.Account, "\ufffd"))
 	}
-	wider := keys.Wider(r.From)
-	return logEntry{caller: r.Caller, address: address, wider: wider, values: values, owner: rules.Owner(keys, r.From), Refusal: Refusal{
+	wider := keys.GroupHash(r.From)
+	return logEntry{caller: r.Caller, address: address, wider: wider, values: values, owner: rules.AccountHash(keys, r.From), Refusal: Refusal{
 		Reason: r.Reason, Bucket: r.Bucket, Route: strings.Clone(cmp.Or(string(r.Unlisted), r.Route)), IP: strings.Clone(ip), First: at,
 		Credential: strings.Clone(r.Credential), Application: strings.Clone(r.From.Application), Params: r.params(), Account: account,
 		Namespace: r.Namespace,

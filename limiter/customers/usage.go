@@ -181,7 +181,7 @@ func (q *UsageQuery) initialCapacity(counters int) int {
 }
 
 func validateUsageQuery(p *policy.Policy, q UsageQuery) error {
-	if err := p.CheckAvailable(q.Bucket); err != nil {
+	if err := p.RequireAvailable(q.Bucket); err != nil {
 		return err
 	}
 	if q.Bucket == "" && p.UnavailableNamespaces() != nil { // those may report what no other does, and the list will say so

@@ -29,7 +29,7 @@ func (s *Selection) selects(b *policy.Bucket) bool {
 func (r *Reader) Reported(s Selection) iter.Seq[Count] {
 	return func(yield func(Count) bool) {
 		var pacer fair.Pacer
-		isReachable := r.Policy.NameChecker(r.engine.Keys)
+		isReachable := r.Policy.ReachabilityTest(r.engine.Keys)
 		n := 0
 		for known := range r.candidates(&s) {
 			n++

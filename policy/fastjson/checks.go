@@ -42,7 +42,7 @@ func ReadChecks(body []byte, to []policy.Limit) (c Checks, err error) {
 	if err != nil {
 		return c, err
 	}
-	return Checks{action, raw.limits, raw.mode == "each", raw.hold, raw.reservedAt}, checkCount(len(raw.limits))
+	return Checks{action, raw.limits, raw.mode == "each", raw.hold, raw.reservedAt}, validateCount(len(raw.limits))
 }
 
 func readChecksFast(text string, to []policy.Limit) (raw rawChecks, ok bool) {
@@ -69,7 +69,7 @@ func readChecksStrictly(body []byte, to []policy.Limit) (rawChecks, error) {
 		return rawChecks{}, err
 	}
 	if len(b.Checks) > MaxElements {
-		return rawChecks{}, checkCount(len(b.Checks))
+		return rawChecks{}, validateCount(len(b.Checks))
 	}
 	for i, check := range b.Checks {
 		if check.Units == nil {

@@ -29,8 +29,8 @@ const MaxElements = 1000
 // ErrTooMany reports a list with more than MaxElements elements.
 var ErrTooMany = errors.New("too many elements")
 
-// checkCount returns an error if a body has no checks, or too many.
-func checkCount(n int) error {
+// validateCount returns an error if a body has no checks, or too many.
+func validateCount(n int) error {
 	switch {
 	case n == 0:
 		return &policy.FieldError{Field: "checks", Detail: fmt.Sprintf("missing; 1 to %d are wanted", MaxElements)}

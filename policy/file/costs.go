@@ -37,7 +37,7 @@ func (r *reader) routeCost(route *policy.Route, b *policy.Bucket, v *value) {
 	case cost == noNumber:
 		return
 	case b.Rule.Traits().Tickets:
-		r.add(v.line, "%s is %s, but a request holds one slot; write the bucket's name without a cost", v.name, v)
+		r.addError(v.line, "%s is %s, but a request holds one slot; write the bucket's name without a cost", v.name, v)
 	case cost > b.Limit() && b.Limit() > 0 && len(b.Flags) == 0:
 		r.warn(v.line, "%s is %d, so the limit of %d never admits it; lower the cost, or raise the limit", v.name, cost, b.Limit())
 	}

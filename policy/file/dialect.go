@@ -44,14 +44,14 @@ func (t *translator) translate() bool {
 	for t.rest != "" && len(t.errors) == 0 {
 		t.next()
 		if len(t.open) > maxDepth {
-			t.add(t.line, tooDeep)
+			t.addError(t.line, tooDeep)
 		} else if len(t.scalars) > maxValues {
-			t.add(t.line, tooManyValues)
+			t.addError(t.line, tooManyValues)
 		}
 	}
 	if n := len(t.open); n > 0 && len(t.errors) == 0 {
 		b := t.open[n-1] // The library would blame a later line.
-		t.add(b.line, "the %c is never closed; add a %c", b.pair[0], b.pair[1])
+		t.addError(b.line, "the %c is never closed; add a %c", b.pair[0], b.pair[1])
 	}
 	return len(t.errors) == 0
 }
@@ -62,7 +62,7 @@ func (t *translator) restore(n *yaml.Node) {
 		if i, err := strconv.Atoi(number); err == nil && uint(i) < uint(len(t.scalars)) {
 			n.Value, n.Style = t.scalars[i].text, n.Style|t.scalars[i].style
 		} else { // The library has joined the reference with the next scalar.
-			t.add(n.Line, "two values follow each other; put a comma between them, or a colon and a space")
+			t.addError(n.Line, "two values follow each other; put a comma between them, or a colon and a space")
 		}
 	}
 	for _, child := range n.Content {
@@ -135,9 +135,9 @@ func (t *translator) next() {
 		t.parent = column
 		t.keep(1)
 	case c == '*' && t.has(1, blank+":"):
-		t.add(t.line, `* begins an alias in YAML; write "*" in quotes`)
+		t.addError(t.line, `* begins an alias in YAML; write "*" in quotes`)
 	case strings.HasPrefix(t.rest, "```"):
-		t.add(t.line, "the line is a code fence of Markdown; remove it")
+		t.addError(t.line, "the line is a code fence of Markdown; remove it")
 	case t.has(0, "&*!@`"):
 		t.keep(t.until(blank + ",]}"))
 	default:
@@ -164,7 +164,7 @@ func (t *translator) space() {
 	case t.has(n, "#\n"):
 		t.replace(t.until("\n"), "")
 	case t.rest[0] == '\t' && len(t.out) == t.start && len(t.open) == 0 && len(t.scalars) > 0:
-		t.add(t.line, "the line begins with a tab; indent with spaces")
+		t.addError(t.line, "the line begins with a tab; indent with spaces")
 	case len(t.out) == t.start:
 		t.replace(n, strings.ReplaceAll(t.rest[:n], "\t", ""))
 	default:

@@ -29,7 +29,7 @@ func (r *reader) domainDocument(source []byte) *value {
 		return nil
 	}
 	if len(first.Content) == 0 {
-		r.add(1, "the file is empty; write at least domain: shop, or remove it")
+		r.addError(1, "the file is empty; write at least domain: shop, or remove it")
 		return nil
 	}
 	if decoder.Decode(&second) == nil && len(second.Content) > 0 && second.Content[0].Kind == yaml.MappingNode {
@@ -50,7 +50,7 @@ func (e *expander) scalar(n *yaml.Node) any {
 	}
 	var scalar any
 	if n.Decode(&scalar) != nil {
-		e.add(n.Line, "%q does not fit its tag; remove the tag", n.Value)
+		e.addError(n.Line, "%q does not fit its tag; remove the tag", n.Value)
 	}
 	switch scalar := scalar.(type) {
 	case nil, string, bool, int64, float64:

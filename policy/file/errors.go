@@ -58,14 +58,14 @@ func suggest(name string, known []string, otherwise string) string {
 // maxProblems is how many errors, and how many warnings, a reader keeps. Aliases can multiply one mistake by a million.
 const maxProblems = 10_000
 
-func (r *reader) add(line int, format string, args ...any) {
-	if !r.hasEnough() {
+func (r *reader) addError(line int, format string, args ...any) {
+	if !r.hasTooManyErrors() {
 		r.errors = append(r.errors, r.problem(line, format, args))
 	}
 }
 
-// hasEnough reports whether further errors are dropped, so that reading on is useless.
-func (r *reader) hasEnough() bool { return len(r.errors) >= maxProblems }
+// hasTooManyErrors reports whether further errors are dropped, so that reading on is useless.
+func (r *reader) hasTooManyErrors() bool { return len(r.errors) >= maxProblems }
 
 func (r *reader) warn(line int, format string, args ...any) {
 	if len(r.warnings) < maxProblems {

@@ -39,11 +39,11 @@ func (e *expander) admits(n *yaml.Node, line int) bool {
 	switch e.used.values += 1 + len(n.Value)/valueBytes; {
 	case e.stopped:
 	case e.used.exceeded():
-		e.add(line, tooManyValues)
+		e.addError(line, tooManyValues)
 	case len(e.open) > maxDepth:
-		e.add(line, tooDeep)
+		e.addError(line, tooDeep)
 	case n.Anchor != "" && slices.Contains(e.open, n):
-		e.add(line, "the anchor %q contains itself; remove this alias", n.Anchor)
+		e.addError(line, "the anchor %q contains itself; remove this alias", n.Anchor)
 	default:
 		return true
 	}
@@ -104,7 +104,7 @@ func (e *expander) pair(v *value, n *yaml.Node) {
 			e.merge(v, entry)
 			merges = true
 		case e.isPolicy && !name.isScalar():
-			e.add(name.line, "a name is %s; put it in quotes", name)
+			e.addError(name.line, "a name is %s; put it in quotes", name)
 		default:
 			v.values = append(v.values, entry)
 		}
@@ -122,7 +122,7 @@ func (e *expander) merge(into, from *value) {
 	}
 	for _, source := range slices.Backward(sources) {
 		if source.kind != mapping {
-			e.add(source.line, "<< merges %s; write the alias of a mapping, or a list of them", source)
+			e.addError(source.line, "<< merges %s; write the alias of a mapping, or a list of them", source)
 		}
 		e.used.values += len(source.values)
 		for _, entry := range source.values {

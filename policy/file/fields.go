@@ -26,11 +26,11 @@ var keepsNull = []string{"key", "counts", "limit", "body"}
 func (r *reader) fields(v *value, known ...string) fields {
 	found := fields{}
 	for _, field := range r.entries(v, "field", known[0]+": …") {
-		if r.hasEnough() {
+		if r.hasTooManyErrors() {
 			break
 		}
 		if !slices.Contains(known, field.key) {
-			r.add(field.line, "%s has an unknown field %q; %s", v.name, field.key, suggestField(field.key, known))
+			r.addError(field.line, "%s has an unknown field %q; %s", v.name, field.key, suggestField(field.key, known))
 			continue
 		}
 		if field.isNull && !slices.Contains(keepsNull, field.key) { // Terraform prints an unset field as null.
@@ -64,14 +64,14 @@ func (r *reader) entries(v *value, noun, example string) []*value {
 		return nil
 	}
 	if v.kind != mapping {
-		r.wrong(v, "a mapping such as "+example)
+		r.addWrongValue(v, "a mapping such as "+example)
 		return nil
 	}
 	lines := make(map[string]int, len(v.values))
 	var entries []*value
 	for _, e := range v.values {
 		if line := lines[e.key]; line != 0 {
-			r.add(e.line, "%s %q appears twice, first in line %d; keep one", noun, e.key, line)
+			r.addError(e.line, "%s %q appears twice, first in line %d; keep one", noun, e.key, line)
 			continue
 		}
 		lines[e.key] = e.line
@@ -87,7 +87,7 @@ func (r *reader) items(v *value, noun, example string) []*value {
 		return nil
 	}
 	if v.kind != list {
-		r.wrong(v, "a list such as "+example)
+		r.addWrongValue(v, "a list such as "+example)
 		return nil
 	}
 	name := "a " + noun + " of " + v.name
@@ -106,13 +106,15 @@ func (r *reader) oneOrMore(v *value, noun, example string) []*value {
 	return r.items(v, noun, example)
 }
 
-// wrong adds an error that quotes the value, and says what to write instead.
-func (r *reader) wrong(v *value, want string) { r.add(v.line, "%s is %s; write %s", v.name, v, want) }
+// addWrongValue adds an error that quotes the value, and says what to write instead.
+func (r *reader) addWrongValue(v *value, want string) {
+	r.addError(v.line, "%s is %s; write %s", v.name, v, want)
+}
 
 // required returns a field, and adds an error if it is missing.
 func (r *reader) required(of *value, f fields, name, example string) *value {
 	if f[name] == nil {
-		r.add(of.line, "%s has no %s; add one, such as %s: %s", of.name, name, name, example)
+		r.addError(of.line, "%s has no %s; add one, such as %s: %s", of.name, name, name, example)
 	}
 	return f[name]
 }
@@ -137,9 +139,9 @@ func (r *reader) integer(v *value, least, most int64) int64 {
 	case err == nil && least <= n && n <= most && integerPattern.MatchString(digits):
 		return n
 	case separatorPattern.MatchString(v.text):
-		r.wrong(v, "it without a thousands separator, or with _ as in 1_000")
+		r.addWrongValue(v, "it without a thousands separator, or with _ as in 1_000")
 	default:
-		r.wrong(v, fmt.Sprintf("a number from %d to %d, in plain digits", least, most))
+		r.addWrongValue(v, fmt.Sprintf("a number from %d to %d, in plain digits", least, most))
 	}
 	return noNumber
 }
@@ -164,7 +166,7 @@ func (r *reader) boolean(v *value, otherwise bool) bool {
 	}
 	word := strings.ToLower(v.text)
 	if word != "true" && word != "false" {
-		r.wrong(v, "true or false")
+		r.addWrongValue(v, "true or false")
 	}
 	return word == "true"
 }
@@ -180,7 +182,7 @@ func choice[T any](r *reader, v *value, values ...T) T {
 			return value
 		}
 	}
-	r.wrong(v, strings.Join(words, " or "))
+	r.addWrongValue(v, strings.Join(words, " or "))
 	return values[0]
 }
 
@@ -204,7 +206,7 @@ func (r *reader) text(v *value, form form) string {
 		return ""
 	}
 	if v.kind != text || !form.isValid(v.text) {
-		r.wrong(v, form.want)
+		r.addWrongValue(v, form.want)
 		return ""
 	}
 	return v.text
@@ -236,7 +238,7 @@ func (r *reader) window(v *value) time.Duration {
 	}
 	window, err := policy.ParseWindow(v.text)
 	if err != nil {
-		r.wrong(v, "a duration from 1ms to 366d, such as 10s, 1m, 1h or 1d")
+		r.addWrongValue(v, "a duration from 1ms to 366d, such as 10s, 1m, 1h or 1d")
 	}
 	return window
 }
@@ -248,7 +250,7 @@ func (r *reader) newRule(of *value, kind leaky.Kind, limit int64, window time.Du
 	}
 	rule, err := leaky.NewRule(kind, limit, window)
 	if err != nil { // The limit and the window are within bounds, but their quotient is not.
-		r.add(of.line, "%s allows %d per %s, more than one per microsecond; write a limit of at most %d or a window of at least %s",
+		r.addError(of.line, "%s allows %d per %s, more than one per microsecond; write a limit of at most %d or a window of at least %s",
 			of.name, limit, window, int64(window/leaky.MinInterval), time.Duration(limit)*leaky.MinInterval)
 	}
 	return rule

@@ -25,11 +25,11 @@ func TestForwardAuth(t *testing.T) {
 	for address, want := range map[string]bool{
 		"10.1.2.3": true, "::ffff:10.1.2.3": true, "fd12::1": true, "192.0.2.1": true, "192.0.2.2": false, "11.0.0.1": false, "::1": false,
 	} {
-		if got := p.ForwardAuth.Believes(netip.MustParseAddr(address)); got != want {
+		if got := p.ForwardAuth.Trusts(netip.MustParseAddr(address)); got != want {
 			t.Errorf("%s is believed: %t", address, got)
 		}
 	}
-	if p.ForwardAuth.Believes(netip.Addr{}) {
+	if p.ForwardAuth.Trusts(netip.Addr{}) {
 		t.Error("no address is believed")
 	}
 

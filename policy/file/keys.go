@@ -31,7 +31,7 @@ func (r *reader) key(v *value, least int, known []policy.KeyPart) (parts []polic
 		items = r.items(v, "part", "[account]")
 	}
 	if len(items) < least || len(items) > maxKeyParts {
-		r.add(v.line, "%s has %d parts; write %d to %d", v.name, len(items), least, maxKeyParts)
+		r.addError(v.line, "%s has %d parts; write %d to %d", v.name, len(items), least, maxKeyParts)
 		return parts, nil
 	}
 	var words []string
@@ -42,9 +42,9 @@ func (r *reader) key(v *value, least int, known []policy.KeyPart) (parts []polic
 		param, isParam := strings.CutPrefix(item.text, "params.")
 		switch at := slices.Index(words, item.text); {
 		case at < 0 && !(isParam && isName(param)):
-			r.wrong(item, "one or a list of "+strings.Join(words, ", ")+", params.NAME")
+			r.addWrongValue(item, "one or a list of "+strings.Join(words, ", ")+", params.NAME")
 		case slices.ContainsFunc(items[:i], func(earlier *value) bool { return earlier.text == item.text }):
-			r.add(item.line, "%s has %s twice; keep one", v.name, item.text)
+			r.addError(item.line, "%s has %s twice; keep one", v.name, item.text)
 		case isParam:
 			parts, params = append(parts, policy.KeyParam), append(params, param)
 		default:
@@ -60,7 +60,7 @@ func (r *reader) bucketKey(b *policy.Bucket, v *value, f fields) {
 	b.KeyedBy = choice(r, f["keyed_by"], policy.ByCaller, policy.ByEmail)
 	b.Optional = r.boolean(f["optional"], false)
 	b.Scope = choice(r, f["scope"], policy.ScopeUser, policy.ScopeShared)
-	report := r.add
+	report := r.addError
 	if b.Key == nil {
 		report = r.warn // A file from before the field key existed must stay valid.
 		r.forbid(f, "buckets with a key", "optional")

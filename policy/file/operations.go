@@ -22,7 +22,7 @@ func (r *reader) operations(v *value) {
 	for _, e := range r.entries(v, "operation", "login: {email: {kind: bucket, key: email, limit: 5, window: 15m}}") {
 		o := &policy.Operation{Name: e.key}
 		if n := len(e.values); e.kind == mapping && (n == 0 || n > maxRules) {
-			r.add(e.line, "%s has %d rules; write 1 to %d", e.name, n, maxRules)
+			r.addError(e.line, "%s has %d rules; write 1 to %d", e.name, n, maxRules)
 			continue
 		}
 		for _, v := range r.entries(e, "rule", "email: {kind: bucket, key: email, limit: 5, window: 15m}") {
@@ -52,7 +52,7 @@ func (r *reader) operationRule(o *policy.Operation, v *value) *policy.OperationR
 	label := o.Name + "/" + v.key
 	v.name = fmt.Sprintf("rule %.*q", maxQuoted, label)
 	if !isName(o.Name) || !isName(v.key) {
-		r.add(v.line, "%s has a malformed name; write letters, digits and _ for operations and rules", v.name)
+		r.addError(v.line, "%s has a malformed name; write letters, digits and _ for operations and rules", v.name)
 	}
 	f := r.fields(v, "kind", "key", "limit", "window", "shape", "code", "path", "other_path", "wait_unit", "scope",
 		"optional", "off_with", "counts", "cleared_by_succeed", "effect", "notes", "refusal")
@@ -82,21 +82,21 @@ func (r *reader) operationRule(o *policy.Operation, v *value) *policy.OperationR
 	r.ruleWindow(rule, v, f)
 	r.refusal(rule, v, f)
 	if r.buckets[label] != nil {
-		r.add(v.line, "%s has the name of a bucket; rename one of them", v.name)
+		r.addError(v.line, "%s has the name of a bucket; rename one of them", v.name)
 	}
 	if len(r.errors) > errors {
 		return nil
 	}
 	for _, other := range o.Rules {
 		if rule.SlowMode && other.SlowMode {
-			r.add(v.line, "operation %q has two rules with the window %s; keep one", o.Name, windowOfRequest)
+			r.addError(v.line, "operation %q has two rules with the window %s; keep one", o.Name, windowOfRequest)
 		}
 		if rule.Counter != "" && rule.Counter == other.Counter {
-			r.add(v.line, "operation %q has two rules with the counter %s, so that a call would count twice; keep one", o.Name, rule.Counter)
+			r.addError(v.line, "operation %q has two rules with the counter %s, so that a call would count twice; keep one", o.Name, rule.Counter)
 		}
 	}
 	if first := r.counters[rule.Counter]; first != nil && !canShareCounter(rule, first) {
-		r.add(v.line, "%s shares the counter %s with rule %q; give both the same kind, key, limit and window", v.name, rule.Counter, first.Label)
+		r.addError(v.line, "%s shares the counter %s with rule %q; give both the same kind, key, limit and window", v.name, rule.Counter, first.Label)
 	} else if rule.Counter != "" && first == nil {
 		r.counters[rule.Counter] = rule
 	}
@@ -125,7 +125,7 @@ func (r *reader) ruleKind(rule *policy.OperationRule, v *value) bool {
 			return true
 		}
 	}
-	r.wrong(v, "one of "+strings.Join(words, ", ")+`, and "kind:name" to share a counter`)
+	r.addWrongValue(v, "one of "+strings.Join(words, ", ")+`, and "kind:name" to share a counter`)
 	return false
 }
 
@@ -177,7 +177,7 @@ func (r *reader) refusal(rule *policy.OperationRule, v *value, f fields) {
 func (r *reader) forbid(f fields, owner string, names ...string) {
 	for _, name := range names {
 		if v := f[name]; v != nil {
-			r.add(v.line, "%s belongs to %s; leave it out", v.name, owner)
+			r.addError(v.line, "%s belongs to %s; leave it out", v.name, owner)
 		}
 	}
 }

@@ -92,11 +92,11 @@ func shapeOf(name string) string {
 func (r *reader) route(v *value, name string) *policy.Route {
 	method, path, _ := strings.Cut(name, " ")
 	if !slices.Contains(strings.Fields(methods), method) || !strings.HasPrefix(path, "/") {
-		r.add(v.line, `%s is malformed; write one of %s, a space and a path such as /shops/:id, or "*" for all other routes`, v.name, methods)
+		r.addError(v.line, `%s is malformed; write one of %s, a space and a path such as /shops/:id, or "*" for all other routes`, v.name, methods)
 		return nil
 	}
 	if len(path) > maxPathBytes || strings.Count(path, "/") > policy.MaxSegments {
-		r.add(v.line, "%s is too long; write a path of at most %d bytes and %d segments", v.name, maxPathBytes, policy.MaxSegments)
+		r.addError(v.line, "%s is too long; write a path of at most %d bytes and %d segments", v.name, maxPathBytes, policy.MaxSegments)
 		return nil
 	}
 	route := &policy.Route{Name: name, Method: method, Path: path}
@@ -110,22 +110,22 @@ func (r *reader) route(v *value, name string) *policy.Route {
 		isLast := i == len(segments)-1
 		switch {
 		case isParameter && route.HasParam(parameter):
-			r.add(v.line, "%s has the parameter %s twice; rename one", v.name, segment)
+			r.addError(v.line, "%s has the parameter %s twice; rename one", v.name, segment)
 			return nil
 		case suffix != "" && len(r.suffixes) > maxSuffixes:
-			r.add(v.line, "%s has the suffix %q; write at most %d different ones", v.name, suffix, maxSuffixes)
+			r.addError(v.line, "%s has the suffix %q; write at most %d different ones", v.name, suffix, maxSuffixes)
 			return nil
 		case isParameter && isName(parameter):
 			route.Params = append(route.Params, parameter)
 		case isLast && (segment == "" || segment == "*"), isLiteral(segment):
 		case strings.HasSuffix(strings.TrimSuffix(segment, "}"), "?"):
-			r.add(v.line, "%s has the optional segment %q; write one route with it and one without", v.name, segment)
+			r.addError(v.line, "%s has the optional segment %q; write one route with it and one without", v.name, segment)
 			return nil
 		case oddInName(segment) != "":
-			r.add(v.line, "%s has %q in the name of the parameter %q; use letters, digits and _. Any other name matches the same requests", v.name, oddInName(segment), segment)
+			r.addError(v.line, "%s has %q in the name of the parameter %q; use letters, digits and _. Any other name matches the same requests", v.name, oddInName(segment), segment)
 			return nil
 		default:
-			r.add(v.line, "%s has the malformed segment %q; write unescaped text, a parameter such as :guild_id, or * as the last segment", v.name, segment)
+			r.addError(v.line, "%s has the malformed segment %q; write unescaped text, a parameter such as :guild_id, or * as the last segment", v.name, segment)
 			return nil
 		}
 	}

@@ -23,7 +23,7 @@ func (r *reader) blockFor(v *value) (lengths []time.Duration) {
 		}
 	}
 	if n := len(lengths); len(r.errors) == errors && (n == 0 || n > leaky.MaxPenalties) {
-		r.add(v.line, "%s has %d durations; write 1 to %d, as in [2m, 1h, 1d]", v.name, n, leaky.MaxPenalties)
+		r.addError(v.line, "%s has %d durations; write 1 to %d, as in [2m, 1h, 1d]", v.name, n, leaky.MaxPenalties)
 	}
 	return lengths
 }

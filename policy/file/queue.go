@@ -15,7 +15,7 @@ func (r *reader) queue(b *policy.Bucket, f fields) {
 	b.SlotWait = r.window(f["wait"])
 	b.Queue = max(r.integer(f["queue"], 1, leaky.MaxQueue), 0)
 	if v := f["block_for"]; v != nil {
-		r.add(v.line, "%s would punish a request for waiting; remove wait, or move block_for to a bucket with a window", v.name)
+		r.addError(v.line, "%s would punish a request for waiting; remove wait, or move block_for to a bucket with a window", v.name)
 	}
 	delete(f, "wait")
 }

@@ -17,7 +17,7 @@ func (r *reader) refundOn(b *policy.Bucket, v *value) {
 		for text := range strings.SplitSeq(item.text, ",") {
 			status := strings.ToLower(strings.TrimSpace(text))
 			if !statusPattern.MatchString(status) {
-				r.wrong(item, "a status from 100 to 599, a class such as 4xx, or handler")
+				r.addWrongValue(item, "a status from 100 to 599, a class such as 4xx, or handler")
 				break
 			}
 			b.RefundOn = append(b.RefundOn, status)
@@ -28,9 +28,9 @@ func (r *reader) refundOn(b *policy.Bucket, v *value) {
 	switch {
 	case b.RefundOn == nil:
 	case b.Rule.Traits().Tickets:
-		r.add(v.line, "%s does not work with hold, whose slots return after every request; remove refund_on", v.name)
+		r.addError(v.line, "%s does not work with hold, whose slots return after every request; remove refund_on", v.name)
 	case b.Wait > 0:
-		r.add(v.line, "%s does not work with wait, because two requests could get the same turn; remove one of them", v.name)
+		r.addError(v.line, "%s does not work with wait, because two requests could get the same turn; remove one of them", v.name)
 	}
 }
 
@@ -50,7 +50,7 @@ func (r *reader) checkRefunds(route *policy.Route, v *value) {
 			if b.RefundOn == nil && b.KeyedBy == refunded.KeyedBy {
 				remedy = "list the bucket with refund_on last, or " + remedy
 			}
-			r.add(v.line, "%s would not refund %q if %q refuses a request; %s", v.name, refunded.Name, b.Name, remedy)
+			r.addError(v.line, "%s would not refund %q if %q refuses a request; %s", v.name, refunded.Name, b.Name, remedy)
 			return
 		}
 		if b.RefundOn != nil {

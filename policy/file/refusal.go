@@ -26,7 +26,7 @@ func (r *reader) bucketRefusal(own ownRefusal) {
 	format.Status = 0
 	r.formatRefusal(&format, own.value)
 	if b.Status != 0 && format.Status != 0 {
-		r.add(own.line, "%s has a status, and so has the bucket; keep one", own.name)
+		r.addError(own.line, "%s has a status, and so has the bucket; keep one", own.name)
 	}
 	b.Status, b.Response = cmp.Or(b.Status, format.Status), &format
 }
@@ -40,7 +40,7 @@ func (r *reader) ruleRefusal(v *value) *response.Format {
 	r.formatRefusal(format, v)
 	describesBucket := func(h response.Header) bool { return h.Value.NeedsBuckets() }
 	if format.Body.NeedsBuckets() || slices.ContainsFunc(format.RefusalHeaders, describesBucket) {
-		r.add(v.line, "%s has {near}, or names a bucket, but an operation counts in none; write placeholders such as {limit}, which describe the rule", v.name)
+		r.addError(v.line, "%s has {near}, or names a bucket, but an operation counts in none; write placeholders such as {limit}, which describe the rule", v.name)
 	}
 	return format
 }
@@ -67,7 +67,7 @@ func (r *reader) formatRefusal(format *response.Format, v *value) {
 		if mediaType.Name = contentType; mediaType.Value == nil {
 			mediaType.Value = mediaType.Value.AppendText(plainText)
 		} else if mayBeJSON(mediaType.Value) { // Clients recognize a text body by its Content-Type.
-			r.add(v.line, "%s has a text as its body, so its Content-Type must be without JSON and placeholders; write %q, or the body as a mapping", v.name, plainText)
+			r.addError(v.line, "%s has a text as its body, so its Content-Type must be without JSON and placeholders; write %q, or the body as a mapping", v.name, plainText)
 		}
 		format.Body = format.Body.AsText()
 		if isMarkup(mediaType.Value) {
@@ -83,13 +83,13 @@ func (r *reader) formatRefusal(format *response.Format, v *value) {
 func (r *reader) body(format *response.Format, v *value) {
 	switch format.TextBody = v.kind == text; {
 	case v.kind != mapping && v.kind != list && (v.kind != text || v.text == ""):
-		r.wrong(v, `JSON such as {error: "{message}"}, or a text`)
+		r.addWrongValue(v, `JSON such as {error: "{message}"}, or a text`)
 	case v.size() > maxBodyBytes:
-		r.add(v.line, "%s is too long; write at most %d bytes", v.name, maxBodyBytes)
+		r.addError(v.line, "%s is too long; write at most %d bytes", v.name, maxBodyBytes)
 	case v.kind != text:
 		format.Body = r.appendJSON(nil, v)
 	case strings.HasPrefix(v.text, `{"`):
-		r.wrong(v, `JSON such as {error: "{message}"}, without quotes around it`)
+		r.addWrongValue(v, `JSON such as {error: "{message}"}, without quotes around it`)
 	default:
 		format.Body = r.template(v)
 	}

@@ -33,7 +33,7 @@ func (r *reader) response(v *value) {
 	case headers.text == "always":
 		format.Always = true
 	default:
-		r.wrong(headers, `"always", or a mapping such as X-RateLimit-Remaining: "{remaining}"`)
+		r.addWrongValue(headers, `"always", or a mapping such as X-RateLimit-Remaining: "{remaining}"`)
 	}
 	r.policy.Response = format
 }
@@ -48,21 +48,21 @@ func (r *reader) headers(v *value, ofRefusal bool) []response.Header {
 	}
 	headers, entries := []response.Header{}, r.entries(v, "header", `X-RateLimit-Remaining: "{remaining}"`)
 	if len(entries) > maxHeaders {
-		r.add(v.line, "%s has %d headers; write at most %d", v.name, len(entries), maxHeaders)
+		r.addError(v.line, "%s has %d headers; write at most %d", v.name, len(entries), maxHeaders)
 		return headers
 	}
 	for _, e := range entries {
 		switch owner := r.headerOwner(strings.ToLower(e.key), ofRefusal); {
 		case !headerForm.isValid(e.key) || len(e.key) > maxNameBytes:
-			r.add(e.line, "%s has a malformed name; write letters, digits and -", e.name)
+			r.addError(e.line, "%s has a malformed name; write letters, digits and -", e.name)
 		case owner != "":
-			r.add(e.line, "%s is set by %s; leave it out", e.name, owner)
+			r.addError(e.line, "%s is set by %s; leave it out", e.name, owner)
 		case slices.ContainsFunc(headers, func(h response.Header) bool { return strings.EqualFold(h.Name, e.key) }):
-			r.add(e.line, "%s appears twice, because letter case does not matter; keep one", e.name)
+			r.addError(e.line, "%s appears twice, because letter case does not matter; keep one", e.name)
 		case !e.isScalar() || e.text == "":
-			r.wrong(e, "text, with "+quotePlaceholders)
+			r.addWrongValue(e, "text, with "+quotePlaceholders)
 		case len(e.text) > maxHeaderBytes || strings.ContainsFunc(e.text, func(c rune) bool { return c < ' ' || c > '~' }):
-			r.add(e.line, "%s is %s; write up to %d printable ASCII characters", e.name, e, maxHeaderBytes)
+			r.addError(e.line, "%s is %s; write up to %d printable ASCII characters", e.name, e, maxHeaderBytes)
 		default:
 			headers = append(headers, response.Header{Name: e.key, Value: r.template(e)})
 		}
@@ -95,11 +95,11 @@ func (r *reader) template(v *value) response.Template {
 	case err == nil:
 		r.checkNear(v, t)
 	case unknown == nil:
-		r.add(v.line, "%s has %v", v.name, err)
+		r.addError(v.line, "%s has %v", v.name, err)
 	case unknown.Kind == "bucket":
-		r.add(v.line, "%s has %v; %s", v.name, err, r.suggestBucket(unknown.Name))
+		r.addError(v.line, "%s has %v; %s", v.name, err, r.suggestBucket(unknown.Name))
 	default:
-		r.add(v.line, "%s has %v; %s", v.name, err, suggest(unknown.Name, response.Values(), "write one of "+strings.Join(response.Values(), ", ")))
+		r.addError(v.line, "%s has %v; %s", v.name, err, suggest(unknown.Name, response.Values(), "write one of "+strings.Join(response.Values(), ", ")))
 	}
 	return t
 }
@@ -112,11 +112,11 @@ func (r *reader) checkNear(v *value, t response.Template) {
 	}
 	for _, names := range t.Near() {
 		if names == nil && !slices.ContainsFunc(slices.Collect(maps.Keys(r.buckets)), notifies) {
-			r.add(v.line, "%s has {near}, but no bucket has thresholds; add notify: [80%%] to a bucket with a period, or write {percent}", v.name)
+			r.addError(v.line, "%s has {near}, but no bucket has thresholds; add notify: [80%%] to a bucket with a period, or write {percent}", v.name)
 		}
 		for _, name := range names {
 			if !notifies(name) {
-				r.add(v.line, "%s has {%s.near}, but that bucket has no thresholds; give it a period and notify: [80%%], or write {%[2]s.percent}", v.name, name)
+				r.addError(v.line, "%s has {%s.near}, but that bucket has no thresholds; give it a period and notify: [80%%], or write {%[2]s.percent}", v.name, name)
 			}
 		}
 	}
@@ -132,7 +132,7 @@ func (r *reader) appendJSON(t response.Template, v *value) response.Template {
 	case v.isNull:
 		return t.AppendText("null")
 	case v.kind == other: // YAML reads {message} as a field without a value.
-		r.wrong(v, "a value or null, and "+quotePlaceholders)
+		r.addWrongValue(v, "a value or null, and "+quotePlaceholders)
 		return t
 	}
 	brackets, parts := "[]", v.values

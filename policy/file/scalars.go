@@ -50,7 +50,7 @@ var quotedPattern = regexp.MustCompile(`^(?s:"(?:[^"\\]|\\.)*"|'(?:[^']|'')*')`)
 func (t *translator) quoted() {
 	source := quotedPattern.FindString(t.rest)
 	if source == "" {
-		t.add(t.line, "the %c is never closed; add a %[1]c here or in an earlier line", t.rest[0])
+		t.addError(t.line, "the %c is never closed; add a %[1]c here or in an earlier line", t.rest[0])
 		return
 	}
 	line, n, text := t.line, len(source), source[1:len(source)-1]
@@ -65,7 +65,7 @@ func (t *translator) quoted() {
 		t.keep(n)
 	}
 	if after := strings.TrimLeft(t.rest, " \t"); after != "" && !strings.Contains(":,]}#\n", after[:1]) {
-		t.add(line, "text follows a closing quote; put the whole value in one pair of quotes, and commas between values")
+		t.addError(line, "text follows a closing quote; put the whole value in one pair of quotes, and commas between values")
 	}
 }
 

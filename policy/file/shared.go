@@ -82,17 +82,17 @@ func (r *reader) sharedBuckets(v *value) {
 		name := item.text
 		switch {
 		case !item.isScalar():
-			r.wrong(item, "the name of a bucket in "+DefaultFile)
+			r.addWrongValue(item, "the name of a bucket in "+DefaultFile)
 		case slices.ContainsFunc(items[:i], func(earlier *value) bool { return earlier.text == name }):
-			r.add(item.line, "%s has %q twice; keep one", v.name, name)
+			r.addError(item.line, "%s has %q twice; keep one", v.name, name)
 		case name == policy.GlobalBucket:
-			r.add(item.line, "each file has a global bucket of its own; to limit a caller in several, share an ordinary bucket")
+			r.addError(item.line, "each file has a global bucket of its own; to limit a caller in several, share an ordinary bucket")
 		case r.isDeclared(name):
-			r.add(item.line, "the bucket %q is both shared and declared in this file; keep one", name)
+			r.addError(item.line, "the bucket %q is both shared and declared in this file; keep one", name)
 		default:
 			r.buckets[name] = r.sharedBucket(item, defaults)
 		}
-		if r.hasEnough() {
+		if r.hasTooManyErrors() {
 			return
 		}
 	}
@@ -101,13 +101,13 @@ func (r *reader) sharedBuckets(v *value) {
 // bucketsOfDefaults returns the buckets that the file may share, or nil after an error.
 func (r *reader) bucketsOfDefaults(v *value) map[string]*policy.Bucket {
 	if r.defaults == nil {
-		r.add(v.line, "%s is only for the files beside %s, and needs --policy to name their folder; otherwise declare these buckets here",
+		r.addError(v.line, "%s is only for the files beside %s, and needs --policy to name their folder; otherwise declare these buckets here",
 			v.name, DefaultFile)
 		return nil
 	}
 	buckets, err := r.defaults()
 	if err != nil {
-		r.add(v.line, "%s needs a valid %s beside this file: %v", v.name, DefaultFile, err)
+		r.addError(v.line, "%s needs a valid %s beside this file: %v", v.name, DefaultFile, err)
 	}
 	return buckets
 }
@@ -120,13 +120,13 @@ func (r *reader) sharedBucket(item *value, defaults map[string]*policy.Bucket) *
 		return nil
 	case b == nil:
 		remedy := "declare it there"
-		if r.searches++; r.searches <= maxShown {
+		if r.suggestions++; r.suggestions <= maxShown {
 			remedy = suggest(item.text, slices.Sorted(maps.Keys(defaults)), remedy)
 		}
-		r.add(item.line, "%s has no bucket %q; %s", DefaultFile, item.text, remedy)
+		r.addError(item.line, "%s has no bucket %q; %s", DefaultFile, item.text, remedy)
 		return nil
 	case slices.Contains(b.Key, policy.KeyRoute):
-		r.add(item.line, "the bucket %q counts by route, so it would mix the routes of several files; declare it in each of them", b.Name)
+		r.addError(item.line, "the bucket %q counts by route, so it would mix the routes of several files; declare it in each of them", b.Name)
 		return nil
 	case r.namespace == "":
 		r.policy.Buckets = append(r.policy.Buckets, b)
@@ -149,7 +149,7 @@ func (r *reader) canShare(name string) bool {
 // error and returns nil.
 func (r *reader) ofCluster(v *value) *value {
 	if v != nil && r.namespace != "" {
-		r.add(v.line, "%s applies to the whole cluster; move it to %s", v.name, DefaultFile)
+		r.addError(v.line, "%s applies to the whole cluster; move it to %s", v.name, DefaultFile)
 		return nil
 	}
 	return v

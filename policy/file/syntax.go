@@ -19,9 +19,9 @@ func (r *reader) document(source string) *value {
 	case mistake != nil:
 		r.addSyntax(mistake.Line, mistake.Cause, mistake.Remedy)
 	case len(documents) == 0:
-		r.add(1, "the file is empty; write at least version: 1")
+		r.addError(1, "the file is empty; write at least version: 1")
 	case len(documents) > 1:
-		r.add(documents[1].Line, "a second YAML document begins here; write one document")
+		r.addError(documents[1].Line, "a second YAML document begins here; write one document")
 	default:
 		if t.restore(documents[0]); len(r.errors) == 0 {
 			return (&expander{reader: r, isPolicy: true}).root(documents[0])
@@ -32,9 +32,9 @@ func (r *reader) document(source string) *value {
 
 func (r *reader) addSyntax(line int, message, remedy string) {
 	if strings.HasPrefix(message, "exceeded max depth") {
-		r.add(line, tooDeep)
+		r.addError(line, tooDeep)
 	} else {
-		r.add(line, "%s; %s", message, remedy)
+		r.addError(line, "%s; %s", message, remedy)
 	}
 }
 
@@ -44,13 +44,13 @@ var lineBreaks = strings.NewReplacer("\r\n", "\n", "\r", "\n")
 func (r *reader) decodeText(source []byte) (text string, ok bool) {
 	text = lineBreaks.Replace(strings.TrimPrefix(string(source), "\ufeff"))
 	if start := text[:min(4, len(text))]; strings.HasPrefix(start, "\xff\xfe") || strings.HasPrefix(start, "\xfe\xff") || strings.Count(start, "\x00") == 2 {
-		r.add(1, "the file is UTF-16, as Windows PowerShell writes it; save it as UTF-8")
+		r.addError(1, "the file is UTF-16, as Windows PowerShell writes it; save it as UTF-8")
 		return "", false
 	}
 	number := 0
 	for line := range strings.Lines(text) {
 		if number++; !utf8.ValidString(line) || strings.Contains(line, "\x00") {
-			r.add(number, "a byte that is not UTF-8 text; save the file as UTF-8")
+			r.addError(number, "a byte that is not UTF-8 text; save the file as UTF-8")
 			return "", false
 		}
 	}
@@ -79,10 +79,10 @@ func (r *reader) blameLookalikes(source string) {
 		for _, c := range line {
 			switch {
 			case isOddSpace(c):
-				r.add(number, oddSpace, c)
+				r.addError(number, oddSpace, c)
 				return
 			case strings.ContainsRune("“”„‘’", c):
-				r.add(number, "the line has the typographic quote %c; write straight quotes throughout the file", c)
+				r.addError(number, "the line has the typographic quote %c; write straight quotes throughout the file", c)
 				return
 			}
 		}

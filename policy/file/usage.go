@@ -18,18 +18,18 @@ func (r *reader) usage(b *policy.Bucket, v *value, f fields) {
 	b.Report = r.boolean(f["report"], false)
 	private := []policy.KeyPart{policy.KeyEmail, policy.KeyIP, policy.KeyIP64, policy.KeySubnet, policy.KeyAnonymous}
 	if i := slices.IndexFunc(b.Parts(), func(part policy.KeyPart) bool { return slices.Contains(private, part) }); b.Report && i >= 0 {
-		r.add(f["report"].line, "%s has %s in its key, and weir keeps no readable addresses; count by account or by a param, or remove report", v.name, b.Parts()[i])
+		r.addError(f["report"].line, "%s has %s in its key, and weir keeps no readable addresses; count by account or by a param, or remove report", v.name, b.Parts()[i])
 	}
 	items := r.oneOrMore(f["notify"], "percentage", "[80%, 100%]")
 	if len(items) > maxThresholds {
-		r.add(f["notify"].line, "%s has %d thresholds; write at most %d", v.name, len(items), maxThresholds)
+		r.addError(f["notify"].line, "%s has %d thresholds; write at most %d", v.name, len(items), maxThresholds)
 		return
 	}
 	for _, item := range items {
 		number, ok := strings.CutSuffix(item.text, "%")
 		percent, err := strconv.Atoi(strings.TrimSpace(number))
 		if !ok || err != nil || percent < 1 || percent > maxPercent {
-			r.wrong(item, "a whole percentage from 1% to 1000%, such as 80%")
+			r.addWrongValue(item, "a whole percentage from 1% to 1000%, such as 80%")
 		}
 		b.Notify = append(b.Notify, percent)
 	}

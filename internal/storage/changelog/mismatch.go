@@ -11,7 +11,7 @@ var (
 	ErrHashKey  = errors.New("its keys are hashed with another hash key")
 )
 
-// zeroKeyDigest is policy.Keys.Mark of the hash key of zeroes, which a node without a secret has.
+// zeroKeyDigest is policy.Keys.SecretID of the hash key of zeroes, which a node without a secret has.
 const zeroKeyDigest = 0x8940c1d68d603bc2
 
 // HashKeyError is the error for a file whose hash key has this mark, and is not the node's.

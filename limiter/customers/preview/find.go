@@ -31,7 +31,7 @@ func (r *reader) named(wanted func(*policy.Bucket) bool) iter.Seq[counter] {
 
 // isListed reports whether a counter's name says whose it is. Other names only keep the calendar of an override.
 func (r *reader) isListed(c *policy.Counter) bool {
-	return c.Name.Key() != "" || c.IsShared(r.engine.Keys)
+	return c.Name.Key() != "" || c.IsKeyless(r.engine.Keys)
 }
 
 // listsAll reports whether all running counts of a bucket have names.

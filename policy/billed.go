@@ -5,10 +5,10 @@ import (
 	"time"
 )
 
-// isBill reports whether a customer may be billed by the bucket's count. keyWindow is the window in the count's key, which
+// isBilled reports whether a customer may be billed by the bucket's count. keyWindow is the window in the count's key, which
 // depends on the plan. A full node never counts such a key approximately: an approximate count can be too high, or lose a refund,
 // and would then refuse the customer for a long time.
-func (b *Bucket) isBill(keyWindow time.Duration) bool {
+func (b *Bucket) isBilled(keyWindow time.Duration) bool {
 	switch {
 	case !b.Report && b.RefundOn == nil:
 		return false

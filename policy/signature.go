@@ -10,10 +10,10 @@ import (
 	"weir/internal/english"
 )
 
-// A counter is the signature of a bucket or a rule: every setting on which its fingerprints depend, except for the window, whose
+// A signature has every setting on which the fingerprints of a bucket or a rule depend, except for the window, whose
 // changes [Policy.After] bridges. An edit that changes the signature makes the counts start again from 0. Operators read the
 // texts, and snapshots store them, so the texts must not change.
-type counter struct {
+type signature struct {
 	Name   string `json:"name"`
 	Kind   string `json:"kind"`
 	Key    string `json:"key"`
@@ -28,18 +28,18 @@ type counter struct {
 	Namespace string `json:"namespace,omitempty"`
 	SharedBy  string `json:"shared_by,omitempty"`
 
-	shared string // shared is the field counter of an operation's rule, or "". Snapshots do not hold it.
+	counterName string // counterName is the field counter of an operation's rule, or "". Snapshots do not hold it.
 }
 
-// counters returns the signatures of all buckets and rules.
-func (p *Policy) counters() []counter {
-	return slices.Concat(p.bucketCounters(), p.operationCounters(), p.descriptorCounters())
+// signatures returns the signatures of all buckets and rules.
+func (p *Policy) signatures() []signature {
+	return slices.Concat(p.bucketSignatures(), p.operationSignatures(), p.descriptorSignatures())
 }
 
-func (p *Policy) bucketCounters() (counters []counter) {
+func (p *Policy) bucketSignatures() (signatures []signature) {
 	for _, b := range p.Buckets {
 		kind := b.kind()
-		c := counter{Name: b.Name, Kind: kind.Field.String(), Key: keyText(b.Parts(), b.KeyParams)}
+		c := signature{Name: b.Name, Kind: kind.Field.String(), Key: keyText(b.Parts(), b.KeyParams)}
 		c.Namespace = b.namespace
 		c.SharedBy = strings.Join(b.sharedBy, " ")
 		switch {
@@ -51,38 +51,38 @@ func (p *Policy) bucketCounters() (counters []counter) {
 		if kind.Cells > 0 {
 			c.Span = int64(b.Window().Seconds())
 		}
-		counters = append(counters, c)
+		signatures = append(signatures, c)
 	}
-	return counters
+	return signatures
 }
 
 // length returns the length of the period or span, or 0 if the signature has neither.
-func (c counter) length() time.Duration { return time.Duration(c.Length+c.Span) * time.Second }
+func (s signature) length() time.Duration { return time.Duration(s.Length+s.Span) * time.Second }
 
 // isLongQuota reports whether the signature has a period or span of a day or more, like [Bucket.IsLongQuota].
-func (c counter) isLongQuota() bool { return c.length() >= time.Duration(Day) }
+func (s signature) isLongQuota() bool { return s.length() >= time.Duration(Day) }
 
 // describe returns a quota's signature in the words of the policy file, such as "monthly" (period: month, key: [params.org]).
-func (c counter) describe() string {
-	field, _, _ := strings.Cut(c.Kind, " ")
-	return fmt.Sprintf("%q (%s: %s, key: %s)", c.Name, field, cmp.Or(c.Period, english.Duration(c.length())), c.Key)
+func (s signature) describe() string {
+	field, _, _ := strings.Cut(s.Kind, " ")
+	return fmt.Sprintf("%q (%s: %s, key: %s)", s.Name, field, cmp.Or(s.Period, english.Duration(s.length())), s.Key)
 }
 
-func (p *Policy) operationCounters() (counters []counter) {
+func (p *Policy) operationSignatures() (signatures []signature) {
 	for _, r := range p.OperationRules {
-		c := counter{Name: r.Label, Kind: r.Kind.String(), Key: keyText(r.Key, r.KeyParams), Namespace: r.namespace, shared: r.Counter}
+		c := signature{Name: r.Label, Kind: r.Kind.String(), Key: keyText(r.Key, r.KeyParams), Namespace: r.namespace, counterName: r.Counter}
 		switch {
 		case r.SlowMode:
 			c.Kind = "slow mode"
 		case r.Kind == CooldownStart, r.Kind == AfterIssue: // These kinds use the same counts as a cooldown.
 			c.Kind = CooldownRule.String()
 		}
-		counters = append(counters, c)
+		signatures = append(signatures, c)
 	}
-	return counters
+	return signatures
 }
 
-func (p *Policy) descriptorCounters() (counters []counter) {
+func (p *Policy) descriptorSignatures() (signatures []signature) {
 	for d, r := range p.DescriptorRules() {
 		if r.Limit.Unlimited {
 			continue
@@ -100,10 +100,10 @@ func (p *Policy) descriptorCounters() (counters []counter) {
 		if d.FixedWindows {
 			kind += " in fixed windows of " + r.Limit.Rule.Window().String()
 		}
-		counters = append(counters, counter{Name: r.Bucket, Kind: kind, Key: "[" + strings.Join(parts, ", ") + "]"})
+		signatures = append(signatures, signature{Name: r.Bucket, Kind: kind, Key: "[" + strings.Join(parts, ", ") + "]"})
 	}
-	slices.SortFunc(counters, func(a, b counter) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Key, b.Key)) })
-	return counters
+	slices.SortFunc(signatures, func(a, b signature) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Key, b.Key)) })
+	return signatures
 }
 
 // keyText returns a key as the policy file spells it. The part anonymous is written as caller, because both use the same counts.
@@ -122,16 +122,16 @@ func keyText(parts []KeyPart, params []string) string {
 
 // difference returns why the counts start again if this signature replaces an earlier one, or "" if the counts stay. It ignores
 // the names of both.
-func (c counter) difference(before counter) string {
+func (s signature) difference(before signature) string {
 	switch {
-	case c.Kind != before.Kind:
-		return fmt.Sprintf("its kind has changed from %s to %s", before.Kind, c.Kind)
-	case c.Length != before.Length:
-		return fmt.Sprintf("its period has changed from %s to %s", before.Period, c.Period)
-	case c.Key != before.Key:
-		return fmt.Sprintf("its key has changed from %s to %s", before.Key, c.Key)
-	case c.shared != before.shared:
-		return fmt.Sprintf("its counter has changed from %s to %s", cmp.Or(before.shared, "its own"), cmp.Or(c.shared, "its own"))
+	case s.Kind != before.Kind:
+		return fmt.Sprintf("its kind has changed from %s to %s", before.Kind, s.Kind)
+	case s.Length != before.Length:
+		return fmt.Sprintf("its period has changed from %s to %s", before.Period, s.Period)
+	case s.Key != before.Key:
+		return fmt.Sprintf("its key has changed from %s to %s", before.Key, s.Key)
+	case s.counterName != before.counterName:
+		return fmt.Sprintf("its counter has changed from %s to %s", cmp.Or(before.counterName, "its own"), cmp.Or(s.counterName, "its own"))
 	}
 	return ""
 }
