@@ -61,7 +61,7 @@ func (f *proxyFlags) openNode(running context.Context, c proxy.Config, out outpu
 		Metrics:         c.Metrics.Collectors(),
 		ShowAccounts:    f.ShowAccounts,
 		Proxy:           reads,
-		CheckPolicy:     requireFallback,
+		ValidatePolicy:  requireFallback,
 		LacksStorage:    f.Snapshot == "" && !f.InMemory,
 	}
 	n, err := awaitStart(running, f.closeTime(), func() (*node.Node, error) { return daemon.Open(running, config) })

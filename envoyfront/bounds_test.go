@@ -88,7 +88,7 @@ func TestCallThatGRPCDropsLeavesTheBudgetAtOnce(t *testing.T) {
 		w.must(err)
 		<-ctx.Done()
 		synctest.Wait()
-		w.same("bytes and seats", fmt.Sprint(budget.held, budget.seats), "0 0")
+		w.same("bytes and seats", fmt.Sprint(budget.held, budget.exemptCalls), "0 0")
 		time.Sleep(arrivalTimeout)
 		synctest.Wait()
 		w.same("metrics", w.scrape(), "")
@@ -143,7 +143,7 @@ func TestFullQueueAnswersUnavailableAndKeepsConnections(t *testing.T) {
 	})
 }
 
-func TestOnlyDecisionsHaveRoomBeyondTheBudget(t *testing.T) {
+func TestOnlyDecisionsAreExemptFromTheBudget(t *testing.T) {
 	b := &budget{conns: map[*connection]bool{}, refused: func(net.Addr, error) {}}
 	for _, c := range []struct {
 		method string
@@ -151,7 +151,7 @@ func TestOnlyDecisionsHaveRoomBeyondTheBudget(t *testing.T) {
 	}{
 		{healthpb.Health_Watch_FullMethodName, 3972},
 		{decideMethod, 15888},
-		{decideMethod, 15888}, // the seats are free again
+		{decideMethod, 15888}, // the exemptions are free again
 	} {
 		pipe, _ := net.Pipe()
 		conn := &connection{Conn: pipe, budget: b}
@@ -289,7 +289,7 @@ func TestFrontWarnsAtItsBoundOfConnections(t *testing.T) {
 	})
 }
 
-func TestSmallNodeHasFewerSeats(t *testing.T) {
+func TestSmallNodeExemptsFewerCalls(t *testing.T) {
 	b := &budget{conns: map[*connection]bool{}, refused: func(net.Addr, error) {}, memory: 256 << 20}
 	pipe, _ := net.Pipe()
 	conn := &connection{Conn: pipe, budget: b}
@@ -297,8 +297,8 @@ func TestSmallNodeHasFewerSeats(t *testing.T) {
 	for range 4000 {
 		conn.begin(decideMethod, 512, func() {})
 	}
-	if b.seats != 3072 {
-		t.Errorf("%d seats are taken, want 3072", b.seats)
+	if b.exemptCalls != 3072 {
+		t.Errorf("%d seats are taken, want 3072", b.exemptCalls)
 	}
 	for conn.pending.Len() > 0 {
 		conn.pending.Front().Value.(*call).end()

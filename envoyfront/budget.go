@@ -33,7 +33,7 @@ const (
 
 	// A seat exempts one call for a decision from the charge of callMemory. maxSeats is the number of decisions that a node's
 	// queue can hold: 8,192 wait, and up to 4,096 run. So a flood gets UNAVAILABLE from the queue, and keeps its connections.
-	maxSeats = 8192 + 4096
+	maxExemptCalls = 8192 + 4096
 )
 
 var (
@@ -51,10 +51,10 @@ type budget struct {
 	refused func(from net.Addr, cause error) // refused is told of each call that the budget ends.
 	memory  int64                            // memory is the process's memory in bytes. Less than 1 GiB lowers the number of seats.
 
-	mu    sync.Mutex           // mu guards the fields below, and those of all connections and calls.
-	held  int64                // held is the bytes that all open connections hold.
-	seats int                  // seats counts the calls that have a seat, and so are not charged callMemory.
-	conns map[*connection]bool // conns has the connections that are open.
+	mu          sync.Mutex           // mu guards the fields below, and those of all connections and calls.
+	held        int64                // held is the bytes that all open connections hold.
+	exemptCalls int                  // exemptCalls counts the calls that have a seat, and so are not charged callMemory.
+	conns       map[*connection]bool // conns has the connections that are open.
 }
 
 // connection is a connection whose bytes count in a budget.
@@ -80,7 +80,7 @@ type call struct {
 	pending *list.Element // pending is the call's element of conn.pending. It is nil once nothing more can arrive.
 	start   int64         // start is the value of conn.read when the call began.
 	charged int64         // charged is the bytes that the call holds until its end, and 0 afterwards.
-	seated  bool          // seated says that the call counts in budget.seats.
+	exempt  bool          // exempt says that the call counts in budget.seats.
 
 	// stopWatching keeps the end of the call's context from ending the call. Once gRPC has begun a call, it reports the end itself.
 	stopWatching func() bool
@@ -101,13 +101,13 @@ func (l listener) Accept() (net.Conn, error) {
 	return c, nil
 }
 
-// address leads from a call to its connection, of which gRPC reveals nothing else.
-type address struct {
+// connAddr leads from a call to its connection, of which gRPC reveals nothing else.
+type connAddr struct {
 	net.Addr
 	conn *connection
 }
 
-func (c *connection) RemoteAddr() net.Addr { return address{c.Conn.RemoteAddr(), c} }
+func (c *connection) RemoteAddr() net.Addr { return connAddr{c.Conn.RemoteAddr(), c} }
 
 func (c *connection) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
@@ -142,7 +142,7 @@ func (c *connection) update(change func()) {
 	b.mu.Lock()
 	change()
 	if b.conns[c] {
-		held := c.charged + c.unsent + int64(c.frames.Head())
+		held := c.charged + c.unsent + int64(c.frames.PendingHeaderBytes())
 		if oldest := c.pending.Front(); oldest != nil {
 			held += min(c.read-oldest.Value.(*call).start, int64(c.pending.Len())*maxMessage)
 		}
@@ -185,7 +185,7 @@ func (c *connection) begin(method string, headers int, cancel context.CancelFunc
 			added = &call{conn: c, method: method, cancel: cancel, start: c.read, charged: callMemory + int64(headers)}
 			added.pending, added.timer = c.pending.PushBack(added), time.AfterFunc(arrivalTimeout, added.expire)
 			c.charged += added.charged
-			added.takeSeat()
+			added.tryExempt()
 		}
 	})
 	return added
@@ -205,14 +205,14 @@ func (c *call) expire() {
 
 // The callers of the following methods hold the lock.
 
-// takeSeat gives a decision a seat, if one is free.
-func (c *call) takeSeat() {
+// tryExempt gives a decision a seat, if one is free.
+func (c *call) tryExempt() {
 	if c.method != rls.RateLimitService_ShouldRateLimit_FullMethodName {
 		return
 	}
-	if b := c.conn.budget; b.seats < memory.Scale(maxSeats, b.memory) {
-		b.seats++
-		c.seated = true
+	if b := c.conn.budget; b.exemptCalls < memory.Scale(maxExemptCalls, b.memory) {
+		b.exemptCalls++
+		c.exempt = true
 		c.charge(-callMemory)
 	}
 }
@@ -235,9 +235,9 @@ func (c *call) arrive() {
 }
 
 func (c *call) end() {
-	if c.seated {
-		c.seated = false
-		c.conn.budget.seats--
+	if c.exempt {
+		c.exempt = false
+		c.conn.budget.exemptCalls--
 	}
 	c.arrive()
 	c.charge(-c.charged)

@@ -9,27 +9,27 @@ const frameHeaderSize = 9
 
 // frameScanner follows what a client sends.
 type frameScanner struct {
-	preface string                // preface is the part of the client's preface that has not arrived yet.
-	isOther bool                  // isOther says that the connection did not begin with the preface. Scan then ignores it.
-	header  [frameHeaderSize]byte // header collects the header of the next frame.
-	filled  int                   // filled is the number of bytes in header.
-	skip    int                   // skip is the number of bytes before the next frame.
+	preface    string                // preface is the part of the client's preface that has not arrived yet.
+	isNotHTTP2 bool                  // isNotHTTP2 says that the connection did not begin with the preface. Scan then ignores it.
+	header     [frameHeaderSize]byte // header collects the header of the next frame.
+	filled     int                   // filled is the number of bytes in header.
+	skip       int                   // skip is the number of bytes before the next frame.
 
-	head     int  // head is the size of the block of headers that has begun but not ended, or 0.
-	endsHead bool // endsHead says that the present frame is the last of that block.
+	pendingHeaderBytes int  // pendingHeaderBytes is the size of the block of headers that has begun but not ended, or 0.
+	endsHeaders        bool // endsHeaders says that the present frame is the last of that block.
 }
 
 // newFrameScanner returns a scanner that expects a client's preface first.
 func newFrameScanner() frameScanner { return frameScanner{preface: http2.ClientPreface} }
 
-// Head returns the bytes of a block of headers that has begun, but not ended.
-func (s *frameScanner) Head() int { return s.head }
+// PendingHeaderBytes returns the bytes of a block of headers that has begun, but not ended.
+func (s *frameScanner) PendingHeaderBytes() int { return s.pendingHeaderBytes }
 
 // Scan takes the next bytes.
 func (s *frameScanner) Scan(p []byte) {
 	n := min(len(p), len(s.preface))
-	if s.isOther || string(p[:n]) != s.preface[:n] {
-		s.isOther = true
+	if s.isNotHTTP2 || string(p[:n]) != s.preface[:n] {
+		s.isNotHTTP2 = true
 		return
 	}
 	s.preface = s.preface[n:]
@@ -44,9 +44,9 @@ func (s *frameScanner) Scan(p []byte) {
 		if s.filled == frameHeaderSize {
 			s.beginFrame()
 		}
-		if s.endsHead && s.skip == 0 {
-			s.head = 0
-			s.endsHead = false
+		if s.endsHeaders && s.skip == 0 {
+			s.pendingHeaderBytes = 0
+			s.endsHeaders = false
 		}
 	}
 }
@@ -56,7 +56,7 @@ func (s *frameScanner) beginFrame() {
 	s.skip = length
 	s.filled = 0
 	if kind := http2.FrameType(s.header[3]); kind == http2.FrameHeaders || kind == http2.FrameContinuation {
-		s.head += length
-		s.endsHead = http2.Flags(s.header[4]).Has(http2.FlagHeadersEndHeaders)
+		s.pendingHeaderBytes += length
+		s.endsHeaders = http2.Flags(s.header[4]).Has(http2.FlagHeadersEndHeaders)
 	}
 }

@@ -25,10 +25,10 @@ func TestScannerFindsHeadsInPiecesOfAnySize(t *testing.T) {
 		for piece := range slices.Chunk(allButOne, size) {
 			s.Scan(piece)
 		}
-		unfinished := s.Head()
+		unfinished := s.PendingHeaderBytes()
 		s.Scan(sent.Bytes())
-		if unfinished != 27 || s.Head() != 0 {
-			t.Fatalf("in pieces of %d: the head has %d bytes and then %d, want 27 and 0", size, unfinished, s.Head())
+		if unfinished != 27 || s.PendingHeaderBytes() != 0 {
+			t.Fatalf("in pieces of %d: the head has %d bytes and then %d, want 27 and 0", size, unfinished, s.PendingHeaderBytes())
 		}
 	}
 }
@@ -38,7 +38,7 @@ func TestScannerIgnoresOtherProtocols(t *testing.T) {
 	for _, piece := range []string{"P", "OST / HTTP/1.1\r\n", http2.ClientPreface[1:], "\x00\x00\x05\x01\x00\x00\x00\x00\x01"} {
 		s.Scan([]byte(piece))
 	}
-	if s.Head() != 0 {
+	if s.PendingHeaderBytes() != 0 {
 		t.Error("it takes HTTP/1.1 for HTTP/2")
 	}
 }

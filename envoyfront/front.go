@@ -45,8 +45,8 @@ type Config struct {
 	// Authorize returns an error unless the value of an Authorization header allows decisions.
 	// If it is nil, calls need no token.
 	Authorize func(authorization string) error
-	// Record receives each decision, and the time that it took.
-	Record func(allowed, degraded bool, took time.Duration)
+	// Observe receives each decision, and the time that it took.
+	Observe func(allowed, degraded bool, took time.Duration)
 
 	Queue          *admission.Queue // shared with other fronts; default: its own
 	MaxConnections int              // default 16384
@@ -62,11 +62,11 @@ type Front struct {
 	metrics   *metrics
 	conns     fair.Conns
 	budget    budget
-	unmatched logged // unmatched has the descriptors without a limit that were logged in this hour.
+	unmatched hourlyFilter // unmatched has the descriptors without a limit that were logged in this hour.
 	ready     atomic.Bool
 	running   sync.WaitGroup
 
-	starved    logged             // starved has the limits that were logged in this hour because they are charged while in debt.
+	starved    hourlyFilter       // starved has the limits that were logged in this hour because they are charged while in debt.
 	askedFirst labels.Set[series] // askedFirst has the limits that a gateway has asked with 0 hits, which no longer count as starved.
 }
 

@@ -39,15 +39,15 @@ func shorten(text string) string {
 
 const maxUnmatched = 100 // lines an hour
 
-// logged has the descriptors that were logged in this hour.
-type logged struct {
+// hourlyFilter has the descriptors that were logged in this hour.
+type hourlyFilter struct {
 	mu    sync.Mutex
 	since time.Time // since is when the hour of seen began. mu protects both.
 	seen  map[series]bool
 }
 
 // isNew adds s, and reports whether to log it.
-func (l *logged) isNew(s series) bool {
+func (l *hourlyFilter) isNew(s series) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if time.Since(l.since) >= time.Hour {

@@ -215,7 +215,7 @@ func TestRefusesBadChecks(t *testing.T) {
 }
 
 // A call that needs two buckets does not use up the room for one.
-func TestChecksWithoutRoom(t *testing.T) {
+func TestChecksWithoutCapacity(t *testing.T) {
 	for _, group := range []string{``, `,"group":"g"`} {
 		n := start(t, smallRoom("refuse", 4)) // half of it for callers without an account
 		check := func(key string, cost int) string {
@@ -233,7 +233,7 @@ func TestChecksWithoutRoom(t *testing.T) {
 	}
 }
 
-func TestChargeWithoutRoomIsDegraded(t *testing.T) {
+func TestChargeWithoutCapacityIsDegraded(t *testing.T) {
 	n := start(t, smallRoom("refuse", 2))
 	charged := checked(true, oneChecked(true, 5, 0, "3", `7,"debt":2`))
 	callsOf(n,

@@ -51,7 +51,7 @@ func TestFullOfLiveBuckets(t *testing.T) {
 
 // Callers without an account can use only half of the room. Drained buckets make room for
 // others.
-func TestAddressesCannotFillTheRoom(t *testing.T) {
+func TestAddressesCannotUseAllCapacity(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		n := w.Start(smallRoom("refuse", 16))
 		allowed := func(answer string) bool { return strings.HasPrefix(answer, `{"allowed":true`) }

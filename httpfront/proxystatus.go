@@ -35,8 +35,8 @@ func meansFailure(r *server.Request, status int) bool {
 	return false
 }
 
-// unlikeFailure turns a refusal that looks like a failure into a 429, with its status in a header.
-func unlikeFailure(r *server.Request, refusal server.Answer) server.Answer {
+// avoidFailureStatus turns a refusal that looks like a failure into a 429, with its status in a header.
+func avoidFailureStatus(r *server.Request, refusal server.Answer) server.Answer {
 	if meansFailure(r, refusal.Status) {
 		refusal.Headers = append(refusal.Headers, server.Header{Name: "X-Weir-Status", Value: strconv.Itoa(refusal.Status)})
 		refusal.Status = http.StatusTooManyRequests

@@ -31,7 +31,7 @@ func TestProxiesCanTellRefusalsFromFailures(t *testing.T) {
 		same(t, proxy+": unready", askAnotherNode(&c.request, server.NotReady()).Status, c.unready)
 		var sent []int
 		for _, status := range []int{401, 403, 500, 502, 503, 504} {
-			a := unlikeFailure(&c.request, server.Answer{Status: status})
+			a := avoidFailureStatus(&c.request, server.Answer{Status: status})
 			sent = append(sent, a.Status)
 			if a.Status != status {
 				same(t, proxy+": headers", fmt.Sprint(a.Headers), fmt.Sprintf("[{X-Weir-Status %d}]", status))

@@ -34,7 +34,7 @@ func TestOnlyTheLastNodeSaysThatAllCountsAreLost(t *testing.T) {
 		}
 		over, cancel := context.WithTimeout(t.Context(), 0)
 		defer cancel()
-		leaver.keep(over) // as after a hand-over that has timed out
+		leaver.saveRemaining(over) // as after a hand-over that has timed out
 		same(t, "all are lost", fmt.Sprint(strings.Contains(log.String(), "so all counts are lost")), fmt.Sprint(last))
 		same(t, "some are lost", fmt.Sprint(strings.Contains(log.String(), "raise --drain-timeout")), fmt.Sprint(!last))
 		same(t, "stopping", fmt.Sprint(leaver.Kill()), "<nil>")

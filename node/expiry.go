@@ -9,8 +9,8 @@ import (
 	"weir/internal/faults"
 )
 
-// maxNotice is how long before its end a long-lived certificate counts as a fault.
-const maxNotice = 14 * 24 * time.Hour
+// maxLeadTime is how long before its end a long-lived certificate counts as a fault.
+const maxLeadTime = 14 * 24 * time.Hour
 
 // utc is the format of instants in texts for operators.
 const utc = "2006-01-02 15:04:05 UTC"
@@ -18,14 +18,14 @@ const utc = "2006-01-02 15:04:05 UTC"
 // expiry is the end of a certificate that this node depends on.
 type expiry struct {
 	at        time.Time
-	notice    time.Duration // notice is how long before the end the node begins to report a fault.
+	leadTime  time.Duration // leadTime is how long before the end the node begins to report a fault.
 	authority bool          // authority is true for an authority in the CA file, and false for a certificate in the node's own chain.
 }
 
 // expiryOf gives a short-lived certificate a sixth of its lifetime as notice, so that a regular renewal comes before the fault.
 func expiryOf(c *x509.Certificate, authority bool) expiry {
 	lifetime := c.NotAfter.Sub(c.NotBefore)
-	return expiry{at: c.NotAfter, notice: min(maxNotice, lifetime/6), authority: authority}
+	return expiry{at: c.NotAfter, leadTime: min(maxLeadTime, lifetime/6), authority: authority}
 }
 
 // expiries is never empty, and is sorted by time. At the first one, others begin to refuse the certificate of this node.
@@ -60,7 +60,7 @@ func (e expiry) describe(files CredentialFiles, now time.Time) string {
 	at := e.at.UTC().Format(utc)
 	left := e.at.Sub(now)
 	switch {
-	case left > e.notice:
+	case left > e.leadTime:
 		return ""
 	case e.authority && left > 0:
 		return fmt.Sprintf("trusts an authority that expires at %s. Then the nodes refuse each other. Add a new authority to %s on all nodes, and then replace their certificates", at, files.CA)

@@ -38,14 +38,14 @@ func TestCertificateIsAFaultFrom14DaysBeforeItsEnd(t *testing.T) {
 		left      time.Duration
 		want      string
 	}{
-		{false, maxNotice + 1, ""},
-		{false, maxNotice, "has a certificate that expires at 2027-01-15 12:30:00 UTC. " +
+		{false, maxLeadTime + 1, ""},
+		{false, maxLeadTime, "has a certificate that expires at 2027-01-15 12:30:00 UTC. " +
 			"Then new TLS connections to it fail, and it does not start again. Replace cert.pem; the node loads it within seconds"},
 		{false, 0, "has a certificate that expired at 2027-01-15 12:30:00 UTC, so new TLS connections to it fail, and it does not start again. Replace cert.pem; the node loads it within seconds"},
 		{true, 1, "trusts an authority that expires at 2027-01-15 12:30:00 UTC. Then the nodes refuse each other. Add a new authority to ca.pem on all nodes, and then replace their certificates"},
 		{true, 0, "trusts an authority that expired at 2027-01-15 12:30:00 UTC, so the nodes refuse each other. Replace ca.pem and the certificates of all nodes"},
 	} {
-		same(t, tt.left.String(), expiry{at, maxNotice, tt.authority}.describe(files, at.Add(-tt.left)), tt.want)
+		same(t, tt.left.String(), expiry{at, maxLeadTime, tt.authority}.describe(files, at.Add(-tt.left)), tt.want)
 	}
 }
 

@@ -19,7 +19,7 @@ func (n *Node) setFault(kind faults.Kind, text string) {
 	switch {
 	case text == board.Text(kind):
 	case text == "":
-		board.Mend(kind)
+		board.Clear(kind)
 		n.config.Log.Info("a fault is mended", "fault", kind)
 	default:
 		n.reportFault(kind, text)
@@ -46,8 +46,8 @@ func (n *Node) reportFault(kind faults.Kind, text string) {
 	n.config.Log.Error("this node "+text, "fault", kind)
 }
 
-// check looks for faults, and erases old refusals. It runs every two seconds, and must not wait for a file.
-func (n *Node) check(ctx context.Context) {
+// checkFaults looks for faults, and erases old refusals. It runs every two seconds, and must not wait for a file.
+func (n *Node) checkFaults(ctx context.Context) {
 	n.limiter.CustomerService().EraseRefusals()
 	n.checkMembers()
 	n.checkExpected()
@@ -70,7 +70,7 @@ func (n *Node) check(ctx context.Context) {
 // checkDismissible updates the faults about lost records and replaced quotas, which weir dismiss ends. Before the node has the
 // records of its peers, it cannot know whether they supply lost ones, or have a dismissal.
 func (n *Node) checkDismissible() {
-	if n.hasArrived.Load() {
+	if n.isReady.Load() {
 		n.storage.checkLostRecords(n.limiter.Engine().LacksRecords())
 		n.checkReplacedQuotas()
 	}
@@ -100,7 +100,7 @@ func (n *Node) checkNamespaces() {
 // checkPeriods warns once of long periods that callers bring along.
 func (n *Node) checkPeriods() {
 	if n.limiter.ChecksLongPeriods() {
-		n.warnedOfChecks.Do(func() { n.askForSnapshots("of /v1/check") })
+		n.warnedOfLongPeriods.Do(func() { n.askForSnapshots("of /v1/check") })
 	}
 }
 

@@ -19,8 +19,8 @@ type Front interface {
 	// last tokens stay in force.
 	SetTokens(file []byte) error
 
-	// CheckPolicy returns an error if the front cannot work with a policy.
-	CheckPolicy(*policy.Policy) error
+	// ValidatePolicy returns an error if the front cannot work with a policy.
+	ValidatePolicy(*policy.Policy) error
 	// Overloaded reports whether a call has waited long for its turn, within that time before now.
 	Overloaded(within time.Duration) bool
 
@@ -37,10 +37,10 @@ type Listeners struct {
 // noFront is the front of a node that only its own program uses.
 type noFront struct{}
 
-func (noFront) Serve(Listeners)                  {}
-func (noFront) SetReady()                        {}
-func (noFront) SetTokens([]byte) error           { return nil }
-func (noFront) CheckPolicy(*policy.Policy) error { return nil }
-func (noFront) Overloaded(time.Duration) bool    { return false }
-func (noFront) Drain()                           {}
-func (noFront) Close(context.Context) error      { return nil }
+func (noFront) Serve(Listeners)                     {}
+func (noFront) SetReady()                           {}
+func (noFront) SetTokens([]byte) error              { return nil }
+func (noFront) ValidatePolicy(*policy.Policy) error { return nil }
+func (noFront) Overloaded(time.Duration) bool       { return false }
+func (noFront) Drain()                              {}
+func (noFront) Close(context.Context) error         { return nil }

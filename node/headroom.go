@@ -14,8 +14,8 @@ import (
 // returnsWithin is how long a member that has left counts as missing. After that it counts as removed.
 const returnsWithin = 10 * time.Minute
 
-// attendance notices missing members. A view alone cannot, because it does not list those that have left.
-type attendance struct {
+// absenceTracker notices missing members. A view alone cannot, because it does not list those that have left.
+type absenceTracker struct {
 	mu         sync.Mutex // mu protects boots and completeAt.
 	boots      []uint64   // boots has the Boot of each member that was active at the last look that found no member missing.
 	completeAt time.Time  // completeAt is when boots was last set, by Config.Now.
@@ -24,13 +24,13 @@ type attendance struct {
 }
 
 // review reports whether a member is missing, or has restarted since the previous call.
-func (a *attendance) review(view *ring.View, now time.Time) (missing bool) {
+func (a *absenceTracker) review(view *ring.View, now time.Time) (missing bool) {
 	missing = a.misses(view, now)
 	return a.departed.Swap(false) || missing
 }
 
 // misses reports whether a member is missing now.
-func (a *attendance) misses(view *ring.View, now time.Time) bool {
+func (a *absenceTracker) misses(view *ring.View, now time.Time) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	var boots []uint64
@@ -81,15 +81,15 @@ func (n *Node) checkHeadroom(view *ring.View) {
 // growthWithoutOne returns the greatest factor by which the stop of one member multiplies the partitions of the named
 // one, replicas included. It is 1 for a member without partitions, which has no counts to estimate from.
 func growthWithoutOne(view *ring.View, name string, replicas int) float64 {
-	share := func(v *ring.View) int { return v.Owned(name) + replicas*v.ReplicasAt(name) }
-	most := share(view)
+	partitionsIn := func(v *ring.View) int { return v.Owned(name) + replicas*v.ReplicasAt(name) }
+	most := partitionsIn(view)
 	if most == 0 {
 		return 1
 	}
 	for _, m := range view.Members() {
-		most = max(most, share(view.Without([]string{m.Name})))
+		most = max(most, partitionsIn(view.Without([]string{m.Name})))
 	}
-	return float64(most) / float64(share(view))
+	return float64(most) / float64(partitionsIn(view))
 }
 
 // nearsBound reports whether so many times the room's counts reach nine tenths of a bound at which it is crowded, or turns

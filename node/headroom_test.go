@@ -58,7 +58,7 @@ func TestGrowthFollowsTheLayout(t *testing.T) {
 }
 
 func TestMemberIsMissingUntilItReturnsOrCountsAsRemoved(t *testing.T) {
-	var a attendance
+	var a absenceTracker
 	clock := testclock.New()
 	for i, step := range []struct {
 		after   time.Duration

@@ -10,7 +10,7 @@ import (
 
 // throttled returns a logger that peers, callers and network failures cannot flood.
 func throttled(log *slog.Logger) *slog.Logger {
-	return slog.New(&throttle{Handler: log.Handler(), recent: new(recent)})
+	return slog.New(&throttle{Handler: log.Handler(), counts: new(lineCounts)})
 }
 
 // throttle logs each warning and error once a minute. Messages are constants, so only the nodes, buckets and
@@ -20,13 +20,13 @@ func throttled(log *slog.Logger) *slog.Logger {
 // before left out.
 type throttle struct {
 	slog.Handler
-	recent *recent
+	counts *lineCounts
 	about  subject // about is the subject that the attributes of WithAttrs name. A line's own attributes take precedence.
 }
 
 const (
 	throttleFor = time.Minute
-	maxOrigins  = 256 // in a minute; beyond it, all other hosts count as one
+	maxLineKeys = 256 // in a minute; beyond it, all other hosts count as one
 )
 
 // subject is the node, bucket or host that a line is about.
@@ -35,25 +35,25 @@ type subject struct {
 	peer bool // peer is true if name is the host of a peer, which may be a stranger.
 }
 
-type origin struct{ message, name string }
+type lineKey struct{ message, name string }
 
-// recent counts the lines of this minute and of the last one with any.
-type recent struct {
+// lineCounts counts the lines of this minute and of the last one with any.
+type lineCounts struct {
 	mu    sync.Mutex // mu protects the other fields.
 	since time.Time  // since is when the current minute began, by the times of the log's records.
 	// lines has the counts of the current minute. before has those of the last minute with any lines, which may be long ago.
 	// Both include the lines that were left out.
-	lines, before map[origin]int
+	lines, before map[lineKey]int
 }
 
 // count counts a line. It reports whether to log it, and how many like it were left out before.
-func (r *recent) count(o origin, now time.Time) (leftOut int, first bool) {
+func (r *lineCounts) count(o lineKey, now time.Time) (leftOut int, first bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if now.Sub(r.since) >= throttleFor {
-		r.since, r.before, r.lines = now, r.lines, make(map[origin]int)
+		r.since, r.before, r.lines = now, r.lines, make(map[lineKey]int)
 	}
-	if r.lines[o] == 0 && len(r.lines) >= maxOrigins {
+	if r.lines[o] == 0 && len(r.lines) >= maxLineKeys {
 		o.name = ""
 	}
 	r.lines[o]++
@@ -68,7 +68,7 @@ func (t *throttle) Handle(ctx context.Context, r slog.Record) error {
 		return true
 	})
 	if r.Level >= slog.LevelWarn || r.Level == slog.LevelInfo && about.peer {
-		leftOut, first := t.recent.count(origin{r.Message, about.name}, r.Time)
+		leftOut, first := t.counts.count(lineKey{r.Message, about.name}, r.Time)
 		if !first {
 			return nil
 		}
@@ -102,10 +102,10 @@ func (t *throttle) WithAttrs(attrs []slog.Attr) slog.Handler {
 	for _, a := range attrs {
 		about = about.or(a)
 	}
-	return &throttle{Handler: t.Handler.WithAttrs(attrs), recent: t.recent, about: about}
+	return &throttle{Handler: t.Handler.WithAttrs(attrs), counts: t.counts, about: about}
 }
 
 // WithGroup implements slog.Handler.
 func (t *throttle) WithGroup(name string) slog.Handler {
-	return &throttle{Handler: t.Handler.WithGroup(name), recent: t.recent, about: t.about}
+	return &throttle{Handler: t.Handler.WithGroup(name), counts: t.counts, about: t.about}
 }

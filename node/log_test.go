@@ -136,17 +136,17 @@ func TestFloodOfHostsIsBounded(t *testing.T) {
 			t.Helper()
 			l.strangers("no hello", from, from+1000)
 			lines := l.lines()
-			if len(lines) != maxOrigins+1 {
-				t.Fatalf("%d lines, want %d", len(lines), maxOrigins+1)
+			if len(lines) != maxLineKeys+1 {
+				t.Fatalf("%d lines, want %d", len(lines), maxLineKeys+1)
 			}
 			same(t, "first", lines[0], first)
-			same(t, "shared", lines[maxOrigins], shared)
+			same(t, "shared", lines[maxLineKeys], shared)
 		}
 		flood(0, `0s level=WARN msg="no hello" peer=10.0.0.0:1024`, `0s level=WARN msg="no hello" peer=10.0.1.0:1280`)
 		l.strangers("bad frame", 0, 1000)
 		l.Warn("alone")
 		l.want(`0s level=WARN msg="bad frame" peer=10.0.0.0:1024`, "0s level=WARN msg=alone")
-		same(t, "remembered", fmt.Sprint(len(l.Handler().(*throttle).recent.lines)), fmt.Sprint(maxOrigins+3))
+		same(t, "remembered", fmt.Sprint(len(l.Handler().(*throttle).counts.lines)), fmt.Sprint(maxLineKeys+3))
 
 		time.Sleep(time.Minute)
 		flood(3000, `1m0s level=WARN msg="no hello" peer=10.0.11.184:4024`, `1m0s level=WARN msg="no hello" peer=10.0.12.184:4280 left_out=743`)

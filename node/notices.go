@@ -34,7 +34,7 @@ func (n *Node) openWebhook(secretFile []byte) error {
 		}
 		return nil
 	}
-	if err := webhook.CheckURL(n.config.Webhook); err != nil {
+	if err := webhook.ValidateURL(n.config.Webhook); err != nil {
 		return &ConfigError{"webhook", err}
 	}
 	secrets, err := parseWebhookSecrets(secretFile)
@@ -133,7 +133,7 @@ func (n *Node) closeWebhook(ctx context.Context) error {
 	if n.webhook == nil {
 		return nil
 	}
-	delivering, cancel := context.WithTimeout(ctx, min(lastDeliveries, left(ctx)/4*3))
+	delivering, cancel := context.WithTimeout(ctx, min(lastDeliveries, timeLeft(ctx)/4*3))
 	defer cancel()
 	undelivered := n.webhook.Close(delivering)
 	if n.storage == nil || !n.storage.hasFiles() {

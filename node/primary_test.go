@@ -25,7 +25,7 @@ func TestUnseenPrimaryIsLoggedOnceAfterAMinute(t *testing.T) {
 			var warnings []int
 			for _, step := range []time.Duration{59 * time.Second, time.Second, time.Hour} {
 				clock.Advance(step)
-				n.check(t.Context())
+				n.checkFaults(t.Context())
 				warnings = append(warnings, strings.Count(log.String(), `level=WARN msg="no member has the name in --primary`))
 			}
 			same(t, "warnings", fmt.Sprint(warnings), want)

@@ -11,9 +11,9 @@ type lastSave struct {
 	snapshots *snapshots
 	pending   <-chan error // pending delivers the result of the save. It is nil once wait has received that, or if the node saves nothing.
 	changes   <-chan error // changes delivers the result of the write of changes that began with the save. It is nil if none began.
-	// estimates delivers the result of the write of approximate counts that began with the save. It is nil if none began.
-	estimates <-chan error
-	err       error // err is the result of the save, or the context's error if wait has given up while the save is pending.
+	// sketch delivers the result of the write of approximate counts that began with the save. It is nil if none began.
+	sketch <-chan error
+	err    error // err is the result of the save, or the context's error if wait has given up while the save is pending.
 }
 
 // saveLast ends the regular saves, and begins to write the whole snapshot.
@@ -25,10 +25,10 @@ func (s *snapshots) saveLast(ctx context.Context) *lastSave {
 		return l
 	}
 	if !s.unusable.Load() {
-		l.changes = s.beginBeside(s.changes)
+		l.changes = s.beginSideWrite(s.changes)
 	}
-	if !s.keepsFile() { // or the node has not loaded the estimates either
-		l.estimates = s.beginBeside(s.estimates)
+	if !s.hasUnusableFile() { // or the node has not loaded the estimates either
+		l.sketch = s.beginSideWrite(s.sketch)
 	}
 	l.pending = s.begin(s.last)
 	l.wait(ctx)
@@ -50,19 +50,19 @@ func (l *lastSave) wait(ctx context.Context) {
 
 // finish waits for the save until the context ends, and returns why a file is missing, or nil.
 func (l *lastSave) finish(ctx context.Context) error {
-	return cmp.Or(l.finishSnapshot(ctx), l.finishEstimates(ctx))
+	return cmp.Or(l.finishSnapshot(ctx), l.finishSketch(ctx))
 }
 
-func (l *lastSave) finishEstimates(ctx context.Context) error {
-	if l.estimates == nil {
+func (l *lastSave) finishSketch(ctx context.Context) error {
+	if l.sketch == nil {
 		return nil
 	}
 	var err error
 	select {
-	case err = <-l.estimates:
+	case err = <-l.sketch:
 	case <-ctx.Done():
-		if len(l.estimates) > 0 { // both were ready
-			err = <-l.estimates
+		if len(l.sketch) > 0 { // both were ready
+			err = <-l.sketch
 			break
 		}
 		l.snapshots.overdue = true

@@ -85,7 +85,7 @@ func TestLateSnapshotIsAnErrorOnlyIfChangesAreUnwritten(t *testing.T) {
 	}
 }
 
-func TestEstimatesDoNotWaitForALateSnapshot(t *testing.T) {
+func TestSketchDoesNotWaitForALateSnapshot(t *testing.T) {
 	for estimates, want := range map[time.Duration]string{
 		12 * time.Second: "<nil>",
 		time.Minute:      "the estimates were not written, so keys that had no room get their limits once more: context deadline exceeded",
@@ -94,7 +94,7 @@ func TestEstimatesDoNotWaitForALateSnapshot(t *testing.T) {
 			s := stubSnapshots("/var/lib/weir/snapshot", new([]string))
 			s.last = takes(time.Minute)
 			s.changes = takes(12 * time.Second)
-			s.estimates = takes(estimates)
+			s.sketch = takes(estimates)
 			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 			defer cancel()
 			same(t, "error", fmt.Sprint(s.saveLast(ctx).finish(ctx)), want)

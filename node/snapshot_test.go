@@ -158,10 +158,10 @@ func stubSnapshots(path string, reported *[]string, disks ...func() error) *snap
 			last.Store(&now)
 			return nil
 		},
-		estimates: func() error { return nil },
-		saved:     func() time.Time { return *last.Load() },
-		fault:     func(text string) { *reported = append(*reported, text) },
-		log:       slog.New(slog.DiscardHandler),
+		sketch: func() error { return nil },
+		saved:  func() time.Time { return *last.Load() },
+		fault:  func(text string) { *reported = append(*reported, text) },
+		log:    slog.New(slog.DiscardHandler),
 	}
 }
 
@@ -214,13 +214,13 @@ func TestNodeSavesAgainWhenTheUnusableFileIsGone(t *testing.T) {
 	}
 }
 
-func TestStopKeepsTheEstimatesBesideAnUnusableFile(t *testing.T) {
+func TestStopKeepsTheSketchBesideAnUnusableFile(t *testing.T) {
 	for path, want := range map[string]string{fileWith(t, "damaged"): "0", filepath.Join(t.TempDir(), "moved aside"): "1"} {
 		s := stubSnapshots(path, new([]string))
 		s.unusable.Store(true)
 		s.last = func() error { return nil }
 		saves := 0
-		s.estimates = func() error { saves++; return nil }
+		s.sketch = func() error { saves++; return nil }
 		_ = s.saveLast(t.Context()).finish(t.Context()) // the unusable file is an error
 		s.writing.Wait()
 		same(t, "saves of estimates beside "+path, fmt.Sprint(saves), want)

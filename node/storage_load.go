@@ -26,12 +26,12 @@ type loadedState struct {
 //
 // If the file of records is gone and lostRecordsRemedy is not empty, load fails with that advice.
 func (s *storage) load(lostRecordsRemedy string) (loadedState, error) {
-	if err := s.checkReadable(); err != nil {
+	if err := s.validateReadable(); err != nil {
 		return loadedState{}, err
 	}
 	info, loadErr := s.cluster.Disk().Load(s.paths.Snapshot)
-	if mark, ok := errors.AsType[changelog.HashKeyError](loadErr); ok {
-		return loadedState{}, fmt.Errorf("cannot use %s, because %w. %s", s.paths.Snapshot, mark, hashKeyRemedy(mark))
+	if wrongKey, ok := errors.AsType[changelog.HashKeyError](loadErr); ok {
+		return loadedState{}, fmt.Errorf("cannot use %s, because %w. %s", s.paths.Snapshot, wrongKey, hashKeyRemedy(wrongKey))
 	}
 	note := decodeNote(info.Note)
 	lacksRecords := note.hasRecords && s.lacksRecordsFile()
@@ -49,9 +49,9 @@ func (s *storage) load(lostRecordsRemedy string) (loadedState, error) {
 	return loadedState{saved: info.Saved, note: note, lacksRecords: lacksRecords}, nil
 }
 
-// checkReadable returns an error if the node may not read one of its files, as after a run as root. Such a file is sound, and
+// validateReadable returns an error if the node may not read one of its files, as after a run as root. Such a file is sound, and
 // the operator can make it readable at once, so the node must not serve without its content.
-func (s *storage) checkReadable() error {
+func (s *storage) validateReadable() error {
 	for _, path := range []string{s.paths.Snapshot, s.paths.Changes, s.paths.Records, s.paths.Sketch, s.paths.Notices} {
 		f, err := os.Open(path)
 		if errors.Is(err, fs.ErrPermission) {
@@ -83,11 +83,11 @@ func (s *storage) continueSnapshot(info snapshot.Info, loadErr error) {
 		disk.KeepChangeLog(path)
 	}
 	s.checkChanges()
-	s.loadEstimates()
+	s.loadSketch()
 }
 
-// loadEstimates only logs a failure, because a fail-over loses as much.
-func (s *storage) loadEstimates() {
+// loadSketch only logs a failure, because a fail-over loses as much.
+func (s *storage) loadSketch() {
 	if err := s.cluster.Disk().LoadSketch(s.paths.Snapshot, s.cluster.Room().Sketch()); err != nil {
 		s.log.Warn("cannot load the estimates, so keys that had no room get their limits once more",
 			"file", s.paths.Sketch, "error", err, "hint", "the next save replaces the file; if this recurs, check the disk")

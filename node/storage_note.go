@@ -20,20 +20,20 @@ type snapshotNote struct {
 // the windows takes the first 10 bytes for a rule without any, and skips the rest, which is too short for a rule. No rule
 // ends like either mark.
 const (
-	newestRecordMark = "\xfe\x00"
-	recordsMark      = "records\xff"
+	newestRecordSuffix = "\xfe\x00"
+	hasRecordsSuffix   = "records\xff"
 )
 
 func (n snapshotNote) encode() string {
 	if !n.hasRecords {
 		return n.windows
 	}
-	return n.windows + string(binary.BigEndian.AppendUint64(nil, uint64(n.newestRecord))) + newestRecordMark + recordsMark
+	return n.windows + string(binary.BigEndian.AppendUint64(nil, uint64(n.newestRecord))) + newestRecordSuffix + hasRecordsSuffix
 }
 
 func decodeNote(text string) (n snapshotNote) {
-	n.windows, n.hasRecords = strings.CutSuffix(text, recordsMark)
-	if rest, ok := strings.CutSuffix(n.windows, newestRecordMark); ok && len(rest) >= 8 {
+	n.windows, n.hasRecords = strings.CutSuffix(text, hasRecordsSuffix)
+	if rest, ok := strings.CutSuffix(n.windows, newestRecordSuffix); ok && len(rest) >= 8 {
 		at := len(rest) - 8
 		n.windows = rest[:at]
 		n.newestRecord = int64(binary.BigEndian.Uint64([]byte(rest[at:])))

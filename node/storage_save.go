@@ -10,22 +10,22 @@ import (
 // newSnapshots returns the schedule that calls the saves of this file.
 func (s *storage) newSnapshots() *snapshots {
 	return &snapshots{
-		path:      s.paths.Snapshot,
-		write:     s.checkpoint,
-		last:      s.saveSnapshot,
-		estimates: s.saveEstimates,
-		changes:   s.saveChanges,
-		close:     s.cluster.Disk().CloseChangeLog,
-		saved:     s.cluster.Disk().Saved,
-		fault:     func(text string) { s.faults.set(unsavedCounts, text) },
-		log:       s.log,
+		path:    s.paths.Snapshot,
+		write:   s.checkpoint,
+		last:    s.saveSnapshot,
+		sketch:  s.saveSketch,
+		changes: s.saveChanges,
+		close:   s.cluster.Disk().CloseChangeLog,
+		saved:   s.cluster.Disk().Saved,
+		fault:   func(text string) { s.faults.set(unsavedCounts, text) },
+		log:     s.log,
 	}
 }
 
 // checkpoint saves the counts, or only what the change log lacks, and then the estimates.
 func (s *storage) checkpoint() error {
 	s.cluster.Disk().KeepChangeLog(s.paths.Snapshot) // an unusable snapshot may have kept the node from that until now
-	return cmp.Or(s.cluster.Disk().Checkpoint(s.paths.Snapshot, s.note()), s.saveEstimates())
+	return cmp.Or(s.cluster.Disk().Checkpoint(s.paths.Snapshot, s.note()), s.saveSketch())
 }
 
 func (s *storage) saveSnapshot() error {
@@ -36,7 +36,7 @@ func (s *storage) saveSnapshot() error {
 	return err
 }
 
-func (s *storage) saveEstimates() error {
+func (s *storage) saveSketch() error {
 	return s.cluster.Disk().SaveSketch(s.paths.Snapshot, s.cluster.Room().Sketch())
 }
 

@@ -5,8 +5,8 @@
 //
 // Each node records its own decisions and regularly fetches those of the others, so the
 // history of a node outlives it. The package has no network. Its user carries the messages:
-// the [Recorder.Request] of one node, the [Recorder.Reply] of another, which the first one
-// passes to [Recorder.Merge].
+// the [Tracker.Request] of one node, the [Tracker.Reply] of another, which the first one
+// passes to [Tracker.Merge].
 package activity
 
 import (
@@ -41,35 +41,35 @@ type Config struct {
 	Decided  func() map[string]uint64
 }
 
-// Recorder holds the history of its own node, and copies of the others. It is safe for
+// Tracker holds the history of its own node, and copies of the others. It is safe for
 // concurrent use.
-type Recorder struct {
+type Tracker struct {
 	Calls Durations // Calls has the durations of all calls for decisions since the start.
 
-	config   Config
-	started  time.Time
-	allowed  atomic.Uint64 // allowed counts the allowed decisions since the start.
-	refused  atomic.Uint64 // refused counts the refusals since the start.
-	degraded atomic.Uint64 // degraded counts the degraded decisions since the last update.
-	draw     atomic.Uint64 // draw numbers the requests for routes, so that isSampled can choose among them.
-	sampled  atomic.Uint64 // sampled counts the requests in sample.
-	sample   sample
-	callers  callers // callers counts the refusals since the last update by caller.
-	keys     callers // keys counts them by the params of the bucket's key.
-	unlisted callers // unlisted counts the requests since the last update for routes that the policy does not list.
-	seed     maphash.Seed
+	config        Config
+	started       time.Time
+	allowed       atomic.Uint64 // allowed counts the allowed decisions since the start.
+	refused       atomic.Uint64 // refused counts the refusals since the start.
+	degraded      atomic.Uint64 // degraded counts the degraded decisions since the last update.
+	requestNumber atomic.Uint64 // requestNumber numbers the requests for routes, so that isSampled can choose among them.
+	sampled       atomic.Uint64 // sampled counts the requests in sample.
+	sample        sample
+	callers       topCounter // callers counts the refusals since the last update by caller.
+	keys          topCounter // keys counts them by the params of the bucket's key.
+	unlisted      topCounter // unlisted counts the requests since the last update for routes that the policy does not list.
+	seed          maphash.Seed
 
 	// shadowCallers and shadowKeys are like callers and keys, for the refusals that shadow mode has left out. skipped counts the requests
 	// that lacked a field for a bucket in shadow mode.
-	shadowCallers, shadowKeys, skipped callers
+	shadowCallers, shadowKeys, skipped topCounter
 
 	// mu protects all fields below. Some keep a total of the last update, which Update subtracts to get the growth in a step.
-	mu      sync.Mutex
-	calls   [len(bounds) + 1]uint64 // calls has the counts of Calls at the last update.
-	buckets map[string]uint64       // buckets has the result of Config.Refused at the last update.
-	shadow  map[string]uint64       // shadow has the result of Config.Shadow at the last update.
-	dropped uint64                  // dropped is the result of Config.Dropped at the last update.
-	current int64                   // current is the number of the step of the last update.
+	mu                  sync.Mutex
+	lastCalls           [len(bounds) + 1]uint64 // lastCalls has the counts of Calls at the last update.
+	lastRefusedByBucket map[string]uint64       // lastRefusedByBucket has the result of Config.Refused at the last update.
+	lastShadowByBucket  map[string]uint64       // lastShadowByBucket has the result of Config.Shadow at the last update.
+	lastDropped         uint64                  // lastDropped is the result of Config.Dropped at the last update.
+	current             int64                   // current is the number of the step of the last update.
 	// since is the first step for which this node has the histories of all nodes. After a start, their replies lower it.
 	since int64
 	own   history
@@ -77,22 +77,22 @@ type Recorder struct {
 
 	lastAllowed, lastRefused uint64 // lastAllowed and lastRefused are allowed and refused at the last update.
 
-	rejected, served map[string]uint64 // rejected and served have the totals of Config.Rejected and Config.Decided at the last update.
+	lastRejected, lastServed map[string]uint64 // lastRejected and served have the totals of Config.Rejected and Config.Decided at the last update.
 	// watched has the buckets for which some node has rejected requests. Steps always keep their decisions.
 	watched map[string]bool
 }
 
 // New returns a recorder with an empty history.
-func New(config Config) *Recorder {
+func New(config Config) *Tracker {
 	now := stepOf(config.Now())
-	return &Recorder{
+	return &Tracker{
 		config: config, started: config.Now().UTC(), seed: maphash.MakeSeed(), current: now, since: now,
 		peers: make(map[string]*peer), watched: make(map[string]bool),
 	}
 }
 
 // ObserveTake counts a decision. The caller is a hash, or 0 if there is none.
-func (r *Recorder) ObserveTake(caller uint64, allowed, degraded bool) {
+func (r *Tracker) ObserveTake(caller uint64, allowed, degraded bool) {
 	if degraded {
 		r.degraded.Add(1)
 	}
@@ -106,24 +106,24 @@ func (r *Recorder) ObserveTake(caller uint64, allowed, degraded bool) {
 	}
 }
 
-// Requests returns how many decisions [Recorder.ObserveTake] has counted since the start.
-func (r *Recorder) Requests() (allowed, refused uint64) { return r.allowed.Load(), r.refused.Load() }
+// Requests returns how many decisions [Tracker.ObserveTake] has counted since the start.
+func (r *Tracker) Requests() (allowed, refused uint64) { return r.allowed.Load(), r.refused.Load() }
 
 // ObserveCall counts the duration of a call.
-func (r *Recorder) ObserveCall(took time.Duration) { r.Calls.Add(took) }
+func (r *Tracker) ObserveCall(took time.Duration) { r.Calls.Add(took) }
 
 // ObserveParams counts a refusal by a bucket whose key has these params.
-func (r *Recorder) ObserveParams(params string) {
+func (r *Tracker) ObserveParams(params string) {
 	r.keys.add(maphash.String(r.seed, params), []byte(params))
 }
 
 // ObserveUnlisted counts a request for a route that the policy does not list.
-func (r *Recorder) ObserveUnlisted(route []byte) { r.unlisted.add(maphash.Bytes(r.seed, route), route) }
+func (r *Tracker) ObserveUnlisted(route []byte) { r.unlisted.add(maphash.Bytes(r.seed, route), route) }
 
 // Update moves the counts since the last update to the history. They belong to the step
 // of the last update, because an update follows soon after each step begins. If the
 // process was paused in between, it decided nothing either.
-func (r *Recorder) Update() {
+func (r *Tracker) Update() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s := r.own.at(r.current)
@@ -133,19 +133,19 @@ func (r *Recorder) Update() {
 	r.lastAllowed = allowed
 	r.lastRefused = refused
 	s.Degraded += r.degraded.Swap(0)
-	for i := range r.calls {
+	for i := range r.lastCalls {
 		n := r.Calls.counts[i].Load()
-		s.addCalls(i, n-r.calls[i])
-		r.calls[i] = n
+		s.addCalls(i, n-r.lastCalls[i])
+		r.lastCalls[i] = n
 	}
-	r.buckets = s.Buckets.addGrowth(r.buckets, r.config.Refused())
+	r.lastRefusedByBucket = s.Buckets.addGrowth(r.lastRefusedByBucket, r.config.Refused())
 	if r.config.Shadow != nil {
-		r.shadow = s.Shadow.addGrowth(r.shadow, r.config.Shadow())
+		r.lastShadowByBucket = s.Shadow.addGrowth(r.lastShadowByBucket, r.config.Shadow())
 	}
 	if r.config.Dropped != nil {
 		dropped := r.config.Dropped()
-		s.Dropped += dropped - r.dropped
-		r.dropped = dropped
+		s.Dropped += dropped - r.lastDropped
+		r.lastDropped = dropped
 	}
 	r.updateRejections(s)
 	s.Sampled += r.sampled.Swap(0) * sampleEvery

@@ -14,7 +14,7 @@ import (
 
 // node is a recorder with a clock that the test moves.
 type node struct {
-	*Recorder
+	*Tracker
 	t       *testing.T
 	now     time.Time
 	refused map[string]uint64
@@ -25,7 +25,9 @@ var beginning = time.Unix(1_767_225_602, 0)
 
 func newNode(t *testing.T, name string) *node {
 	n := &node{t: t, now: beginning, refused: map[string]uint64{}}
-	n.Recorder = New(Config{Name: name, Now: func() time.Time { return n.now }, Refused: func() map[string]uint64 { return maps.Clone(n.refused) }})
+	n.Tracker = New(Config{
+		Name: name, Now: func() time.Time { return n.now }, Refused: func() map[string]uint64 { return maps.Clone(n.refused) },
+	})
 	return n
 }
 
@@ -292,9 +294,9 @@ func TestCountsRefusalsOfCallers(t *testing.T) {
 	for range 4 {
 		asking.Go(func() {
 			for i := range each {
-				for caller := uint64(1); caller <= callerWays; caller++ {
+				for caller := uint64(1); caller <= counterWays; caller++ {
 					if i%int(caller) == 0 {
-						n.ObserveTake(caller*callerSets, false, false) // all of one set
+						n.ObserveTake(caller*counterSets, false, false) // all of one set
 					}
 				}
 			}
@@ -307,8 +309,8 @@ func TestCountsRefusalsOfCallers(t *testing.T) {
 	n.ObserveTake(0, false, false) // no caller
 	n.pass(1)
 	var want []Caller
-	for caller := uint64(1); caller <= callerWays; caller++ {
-		want = append(want, Caller{Hash: fmt.Sprintf("%016x", caller*callerSets), Refused: 4 * ((each + caller - 1) / caller)})
+	for caller := uint64(1); caller <= counterWays; caller++ {
+		want = append(want, Caller{Hash: fmt.Sprintf("%016x", caller*counterSets), Refused: 4 * ((each + caller - 1) / caller)})
 	}
 	same(t, "callers", n.Top().Callers, want)
 }

@@ -41,13 +41,13 @@ type Sender struct {
 
 // sample counts the sampled requests since the last update.
 type sample struct {
-	accounts, addresses callers // accounts counts the callers with an account, and addresses those without one.
-	networks, anonymous callers // networks counts all requests by network, and anonymous those without an account.
+	accounts, addresses topCounter // accounts counts the callers with an account, and addresses those without one.
+	networks, anonymous topCounter // networks counts all requests by network, and anonymous those without an account.
 }
 
 // ObserveCaller counts a request for a route. It ignores the caller 0, and keeps the account only with showAccount.
-func (r *Recorder) ObserveCaller(caller uint64, from *policy.Caller, showAccount bool) {
-	if isSampled(r.draw.Add(1)-1) && caller != 0 {
+func (r *Tracker) ObserveCaller(caller uint64, from *policy.Caller, showAccount bool) {
+	if isSampled(r.requestNumber.Add(1)-1) && caller != 0 {
 		r.addSample(caller, from, showAccount)
 	}
 }
@@ -60,7 +60,7 @@ func isSampled(number uint64) bool {
 	return number%sampleEvery == (block*block*golden>>48)%sampleEvery
 }
 
-func (r *Recorder) addSample(caller uint64, from *policy.Caller, showAccount bool) {
+func (r *Tracker) addSample(caller uint64, from *policy.Caller, showAccount bool) {
 	r.sampled.Add(1)
 	addr, hasAddress := clientip.Parse(from.IP)
 	switch {
@@ -106,7 +106,7 @@ func (m *sample) drain(s *step) {
 
 // AddBusiest adds the 20 busiest callers and networks of all nodes to t. Of the given other members, those of earlier
 // releases count as missing.
-func (r *Recorder) AddBusiest(t *Top, others []string) {
+func (r *Tracker) AddBusiest(t *Top, others []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	b := &Busiest{Sample: sampleEvery}
@@ -128,8 +128,8 @@ func (r *Recorder) AddBusiest(t *Top, others []string) {
 	maps.DeleteFunc(callers, isChance)
 	maps.DeleteFunc(networks, isChance)
 	for _, hash := range callers.ranked(20) {
-		account, address := r.nameOf(hash)
-		(*names)(&t.Accounts).set(hash, account)
+		account, address := r.identityOf(hash)
+		(*identities)(&t.Accounts).set(hash, account)
 		b.Callers = append(b.Callers, Sender{Hash: hash, IP: address, Requests: callers[hash]})
 	}
 	for _, network := range networks.ranked(20) {

@@ -11,7 +11,7 @@ import (
 )
 
 // stepper returns a recorder, and a function that ends so many steps.
-func stepper(config Config) (*Recorder, func(steps int)) {
+func stepper(config Config) (*Tracker, func(steps int)) {
 	now := time.Unix(1e9, 0)
 	config.Now = func() time.Time { return now }
 	config.Refused = func() map[string]uint64 { return nil }
@@ -22,7 +22,7 @@ func stepper(config Config) (*Recorder, func(steps int)) {
 	}
 }
 
-func busiestOf(r *Recorder, others ...string) *Top {
+func busiestOf(r *Tracker, others ...string) *Top {
 	top := r.Top()
 	r.AddBusiest(top, others)
 	return top

@@ -35,8 +35,8 @@ type step struct {
 	Networks  counts `json:"networks,omitempty"`
 	Anonymous counts `json:"anonymous,omitempty"` // Anonymous is like Networks, for requests without an account.
 
-	Accounts  names `json:"accounts,omitempty"`  // Accounts has the accounts of the hashes in Callers, ShadowCallers and Busy.
-	Addresses names `json:"addresses,omitempty"` // Addresses has the addresses of the hashes in Busy.
+	Accounts  identities `json:"accounts,omitempty"`  // Accounts has the accounts of the hashes in Callers, ShadowCallers and Busy.
+	Addresses identities `json:"addresses,omitempty"` // Addresses has the addresses of the hashes in Busy.
 }
 
 // perStep is the number of buckets, and of callers, that a finished step keeps.

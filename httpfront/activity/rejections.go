@@ -18,7 +18,7 @@ type Rejection struct {
 
 // updateRejections adds the growth of the node's totals to a step. There may be thousands of buckets, so it keeps the
 // decisions only of the busiest, and of those that some node has rejected requests for. The caller holds r.mu.
-func (r *Recorder) updateRejections(s *step) {
+func (r *Tracker) updateRejections(s *step) {
 	if r.config.Rejected == nil {
 		return
 	}
@@ -26,10 +26,10 @@ func (r *Recorder) updateRejections(s *step) {
 	for _, each := range r.config.Rejected() {
 		totals[each.Needs+" "+each.Bucket] = each.Requests
 	}
-	r.rejected = s.Rejected.addGrowth(r.rejected, totals)
+	r.lastRejected = s.Rejected.addGrowth(r.lastRejected, totals)
 	r.watch(s.Rejected)
 	var grown counts
-	r.served = grown.addGrowth(r.served, r.config.Decided())
+	r.lastServed = grown.addGrowth(r.lastServed, r.config.Decided())
 	busiest := grown.top(perStep)
 	for bucket, n := range grown {
 		if r.watched[bucket] || busiest[bucket] > 0 {
@@ -39,7 +39,7 @@ func (r *Recorder) updateRejections(s *step) {
 }
 
 // watch notes the buckets of rejections. The caller holds r.mu.
-func (r *Recorder) watch(rejected counts) {
+func (r *Tracker) watch(rejected counts) {
 	for name := range rejected {
 		_, bucket, _ := strings.Cut(name, " ")
 		r.watched[bucket] = true
@@ -48,13 +48,13 @@ func (r *Recorder) watch(rejected counts) {
 
 // Broken returns the rejections of the last minute, on all nodes, of the buckets that have rejected nearly all of their
 // requests. Call Update first.
-func (r *Recorder) Broken() []Rejection {
+func (r *Tracker) Broken() []Rejection {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.broken()
 }
 
-func (r *Recorder) broken() (broken []Rejection) {
+func (r *Tracker) broken() (broken []Rejection) {
 	var rejected, served, byBucket counts
 	for _, h := range r.histories() {
 		for number := r.current - minute; number < r.current; number++ {

@@ -13,7 +13,7 @@ type Skip struct {
 }
 
 // ObserveShadow counts a refusal that shadow mode has left out. The caller may be 0, and the params empty.
-func (r *Recorder) ObserveShadow(caller uint64, params string) {
+func (r *Tracker) ObserveShadow(caller uint64, params string) {
 	if caller != 0 {
 		r.shadowCallers.add(caller, nil)
 	}
@@ -23,13 +23,13 @@ func (r *Recorder) ObserveShadow(caller uint64, params string) {
 }
 
 // ObserveSkip counts a request that lacks a field for a bucket in shadow mode.
-func (r *Recorder) ObserveSkip(bucket, needs string) {
+func (r *Tracker) ObserveSkip(bucket, needs string) {
 	name := needs + " " + bucket
 	r.skipped.add(maphash.String(r.seed, name), []byte(name))
 }
 
 // listShadows lists whom buckets in shadow mode would have refused, and what they have skipped. The caller holds r.mu.
-func (r *Recorder) listShadows(t *Top) {
+func (r *Tracker) listShadows(t *Top) {
 	var callers, keys, skipped counts
 	for s := range r.steps {
 		callers.addAll(s.ShadowCallers)

@@ -20,7 +20,7 @@ type Activity struct {
 	Missing  []string   `json:"missing"` // nodes that have not
 
 	Dropped map[string]uint64 `json:"dropped_takes,omitempty"` // by node, over all steps
-	Broken  []Rejection       `json:"broken,omitempty"`        // see [Recorder.Broken]
+	Broken  []Rejection       `json:"broken,omitempty"`        // see [Tracker.Broken]
 }
 
 // Minute has the durations of the last minute, like those of a step, and its refusals in shadow mode.
@@ -41,7 +41,7 @@ const minute = int64(time.Minute / Step)
 
 // Activity returns the history of all nodes, including those that are gone. Its members
 // are this node, whose state is given, and the given others. Call Update first.
-func (r *Recorder) Activity(state State, others []string) *Activity {
+func (r *Tracker) Activity(state State, others []string) *Activity {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	a := &Activity{Step: int64(Step / time.Second), End: r.current * int64(Step/time.Second), Missing: []string{}}
@@ -74,7 +74,7 @@ func (r *Recorder) Activity(state State, others []string) *Activity {
 	return a
 }
 
-func (r *Recorder) histories() []*history {
+func (r *Tracker) histories() []*history {
 	all := []*history{&r.own}
 	for _, p := range r.peers {
 		all = append(all, &p.history)
@@ -83,7 +83,7 @@ func (r *Recorder) histories() []*history {
 }
 
 // steps yields the finished steps of all nodes.
-func (r *Recorder) steps(yield func(*step) bool) {
+func (r *Tracker) steps(yield func(*step) bool) {
 	for _, h := range r.histories() {
 		for number := r.first(); number < r.current; number++ {
 			if !yield(h.at(number)) {
@@ -94,7 +94,7 @@ func (r *Recorder) steps(yield func(*step) bool) {
 }
 
 // droppedTakes returns the takes that each node has dropped. For this node it includes the current step.
-func (r *Recorder) droppedTakes() (byNode counts) {
+func (r *Tracker) droppedTakes() (byNode counts) {
 	for number := r.current - Steps; number <= r.current; number++ {
 		byNode.add(r.config.Name, r.own.at(number).Dropped)
 		for name, p := range r.peers {
@@ -117,7 +117,7 @@ func shadowed(histories []*history, current int64) (sum uint64) {
 }
 
 // decided returns the number of decisions in the last minute.
-func (r *Recorder) decided(h *history) (n uint64) {
+func (r *Tracker) decided(h *history) (n uint64) {
 	for number := r.current - minute; number < r.current; number++ {
 		n += h.at(number).Allowed + h.at(number).Refused
 	}
@@ -141,7 +141,7 @@ type Top struct {
 	ShadowKeys    []Key    `json:"shadow_keys,omitempty"`
 	ShadowSkipped []Skip   `json:"shadow_skipped,omitempty"`
 
-	Busiest  *Busiest          `json:"busiest,omitzero"`   // see [Recorder.AddBusiest]
+	Busiest  *Busiest          `json:"busiest,omitzero"`   // see [Tracker.AddBusiest]
 	Accounts map[string]string `json:"accounts,omitempty"` // of the listed callers, by hash, if nodes show accounts
 }
 
@@ -172,7 +172,7 @@ type Bucket struct {
 
 // Top returns the first 20 entries of each list, over all nodes. The
 // counts may be too low, because each step keeps only its own top entries.
-func (r *Recorder) Top() *Top {
+func (r *Tracker) Top() *Top {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var callers, buckets, shadow, keys, unlisted, rejected counts

@@ -12,11 +12,11 @@ import (
 
 const (
 	// Work is measured in units: one for a call, and one more for each unitBytes of its body.
-	unitBytes   = 1 << 10
-	unitsPerCPU = 64
-	maxCPUs     = 16
-	maxUnits    = 4096
-	idleCheck   = time.Millisecond
+	unitBytes    = 1 << 10
+	unitsPerCPU  = 64
+	maxCPUs      = 16
+	maxUnits     = 4096
+	idleInterval = time.Millisecond
 
 	maxBytes = 32 << 20 // maxBytes bounds the total size of the waiting calls.
 	minBytes = 4 << 10  // minBytes is the least size for which a waiting call counts.
@@ -52,20 +52,20 @@ type Queue struct {
 	Memory int64
 
 	// No further call starts once running has reached limit, or most while the process is idle.
-	limit, most int
-	idle        func() bool // idle reports whether the process could use more calls. It is called with mu held.
-	poll        func()      // poll waits until the readers of all readable connections are awake. It is nil without ReadAhead.
+	limit, idleLimit int
+	idle             func() bool // idle reports whether the process could use more calls. It is called with mu held.
+	poll             func()      // poll waits until the readers of all readable connections are awake. It is nil without ReadAhead.
 
-	mu         sync.Mutex // mu protects the fields below.
-	running    int        // running is the units of the calls that have started, including those in held.
-	calls      int        // calls is the number of calls that have started and not finished.
-	freed      int        // freed is the units of the calls that have finished since the last poll.
-	held       int        // held is the units of the calls that have finished during the current poll. They stay in running until it ends.
-	polling    bool       // polling says that a goroutine is in freeAfterPoll.
-	lanes      lanes      // lanes holds the calls that wait.
-	checking   bool       // checking says that a timer will call useIdleTime.
-	turnedAway uint64     // turnedAway counts the calls that were turned away because the queue was full.
-	overloaded time.Time  // overloaded is when a call last started after a long wait, or was turned away. It is zero if none has.
+	mu           sync.Mutex // mu protects the fields below.
+	running      int        // running is the units of the calls that have started, including those in held.
+	calls        int        // calls is the number of calls that have started and not finished.
+	freed        int        // freed is the units of the calls that have finished since the last poll.
+	held         int        // held is the units of the calls that have finished during the current poll. They stay in running until it ends.
+	polling      bool       // polling says that a goroutine is in freeAfterPoll.
+	flows        flows      // flows holds the calls that wait.
+	idleTimerSet bool       // idleTimerSet says that a timer will call useIdleTime.
+	turnedAway   uint64     // turnedAway counts the calls that were turned away because the queue was full.
+	overloaded   time.Time  // overloaded is when a call last started after a long wait, or was turned away. It is zero if none has.
 }
 
 // New returns a queue for the CPUs of this process.
@@ -80,7 +80,7 @@ func New() *Queue {
 
 // NewSized returns a queue that runs up to limit short calls at once, and more only while idle returns true.
 func NewSized(limit int, idle func() bool) *Queue {
-	return &Queue{limit: limit, most: min(8*limit, maxUnits), idle: idle}
+	return &Queue{limit: limit, idleLimit: min(8*limit, maxUnits), idle: idle}
 }
 
 // units returns the work of a call. The longest calls leave room for others.
@@ -95,9 +95,9 @@ func (q *Queue) Join(call Call) Ticket {
 		return t
 	}
 	t.waiter = &waiter{Call: call, units: t.units, since: time.Now(), settled: make(chan struct{})}
-	q.lanes.add(t.waiter)
-	for q.lanes.bytes > maxBytes {
-		q.lanes.removeHeaviest().settle(false)
+	q.flows.add(t.waiter)
+	for q.flows.bytes > maxBytes {
+		q.flows.removeHeaviest().settle(false)
 		q.turnedAway++
 		q.overloaded = t.waiter.since
 	}
@@ -126,9 +126,9 @@ func (q *Queue) release(units int) {
 
 // start starts waiting calls until at least limit units run. The caller must hold mu.
 func (q *Queue) start(limit int) {
-	for q.lanes.calls > 0 && q.running < limit {
+	for q.flows.calls > 0 && q.running < limit {
 		now := time.Now()
-		w := q.lanes.next(now)
+		w := q.flows.next(now)
 		if now.Sub(w.since) >= timing.LongWait {
 			q.overloaded = now
 		}
@@ -136,9 +136,9 @@ func (q *Queue) start(limit int) {
 		q.calls++
 		w.settle(true)
 	}
-	if q.lanes.calls > 0 && !q.checking {
-		q.checking = true
-		time.AfterFunc(idleCheck, q.useIdleTime)
+	if q.flows.calls > 0 && !q.idleTimerSet {
+		q.idleTimerSet = true
+		time.AfterFunc(idleInterval, q.useIdleTime)
 	}
 }
 
@@ -146,10 +146,10 @@ func (q *Queue) start(limit int) {
 func (q *Queue) useIdleTime() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.checking = false
+	q.idleTimerSet = false
 	limit := q.limit
-	if q.lanes.calls > 0 && !q.loadsPeers() && q.idle() {
-		limit = min(q.running+q.limit/2, q.most)
+	if q.flows.calls > 0 && !q.loadsPeers() && q.idle() {
+		limit = min(q.running+q.limit/2, q.idleLimit)
 	}
 	q.start(limit)
 }
@@ -162,12 +162,12 @@ func (q *Queue) loadsPeers() bool { return q.running-q.held-q.calls >= q.limit }
 func (q *Queue) Overloaded(within time.Duration) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return time.Since(q.overloaded) < within || q.lanes.longestWait(time.Now()) >= timing.LongWait
+	return time.Since(q.overloaded) < within || q.flows.longestWait(time.Now()) >= timing.LongWait
 }
 
 // Stats returns the number of calls that wait, and of those that were turned away so far.
 func (q *Queue) Stats() (waiting int, turnedAway uint64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return q.lanes.calls, q.turnedAway
+	return q.flows.calls, q.turnedAway
 }

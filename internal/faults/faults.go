@@ -87,8 +87,8 @@ func (b *Board) Text(kind Kind) string {
 	return b.faults[kind].Text
 }
 
-// Mend removes a fault.
-func (b *Board) Mend(kind Kind) {
+// Clear removes a fault.
+func (b *Board) Clear(kind Kind) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	delete(b.faults, kind)

@@ -21,7 +21,7 @@ func TestBoardKeepsWhenAFaultBegan(t *testing.T) {
 	if got := b.List(); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
-	b.Mend(faults.Snapshot)
+	b.Clear(faults.Snapshot)
 	if b.Has(faults.Snapshot) || !b.Has(faults.Alone) {
 		t.Errorf("after the snapshot was mended: %v", b.List())
 	}

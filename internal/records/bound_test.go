@@ -14,9 +14,9 @@ func TestUrgentRecordsFitIntoAFullTable(t *testing.T) {
 		n.bound = bound
 		urgent := func(key string) Record { return Record{Key: key, Value: "1", Urgent: true} }
 		n.write(set("a", "1"), set("b", "1"))
-		same(t, "beside another record", n.Check([]Record{urgent("c"), set("d", "1")}) != nil, true)
+		same(t, "beside another record", n.Validate([]Record{urgent("c"), set("d", "1")}) != nil, true)
 		n.write(urgent("c"), Record{Table: History, Key: HistoryPrefix})
 		n.write(urgent("d"))
-		same(t, "beyond twice the bound", fmt.Sprint(n.Check([]Record{urgent("e")})), "the table is full: "+refusal)
+		same(t, "beyond twice the bound", fmt.Sprint(n.Validate([]Record{urgent("e")})), "the table is full: "+refusal)
 	}
 }

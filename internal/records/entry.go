@@ -119,7 +119,7 @@ func (e Entry) valid() bool {
 		return false
 	}
 	r := e.record()
-	return r.check() == nil && uint64(r.Change.At) <= latest && uint64(e.expires()) <= latest && !(r.Removed && r.Value != "")
+	return r.validate() == nil && uint64(r.Change.At) <= latest && uint64(e.expires()) <= latest && !(r.Removed && r.Value != "")
 }
 
 // appendEntry appends the length of e in 2 bytes, and e.

@@ -83,7 +83,7 @@ type Record struct {
 	Change  Change    // Change is set by the write.
 }
 
-func (r *Record) check() error {
+func (r *Record) validate() error {
 	switch {
 	case r.Table >= tables:
 		return fmt.Errorf("%w: unknown table %d", ErrInvalid, uint8(r.Table))

@@ -22,8 +22,8 @@ type Set struct {
 	batch    []Record      // batch is the buffer for calls of watchers. It is empty between them.
 	// swept is the instant of the last sweep, in Unix microseconds. Sizes and watchers tell records from markers as of this instant.
 	swept  int64
-	due    int64            // due is the instant before which no leaf needs a sweep, in Unix microseconds.
-	blocks [branches]blocks // blocks has the memory of each branch's names.
+	due    int64           // due is the instant before which no leaf needs a sweep, in Unix microseconds.
+	arenas [branches]arena // arenas has the memory of each branch's names.
 
 	// mu protects the fields below. It is held only for one record or leaf, so that an import delays no reader.
 	mu      sync.RWMutex
@@ -92,11 +92,11 @@ func (s *Set) entriesIn(t Table) iter.Seq[Entry] {
 // entriesOf returns the entries of n leaves.
 func (s *Set) entriesOf(first, n int) iter.Seq[Entry] {
 	return func(yield func(Entry) bool) {
-		var slots []slot
+		var cells []cell
 		for i := first; i < first+n; i++ {
-			slots = s.appendSlots(slots[:0], i)
-			for _, slot := range slots {
-				if !yield(slot.entry) {
+			cells = s.appendCells(cells[:0], i)
+			for _, cell := range cells {
+				if !yield(cell.entry) {
 					return
 				}
 			}

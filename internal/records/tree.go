@@ -18,13 +18,13 @@ const (
 
 // A leaf holds the entries whose keys hash to it.
 type leaf struct {
-	slots  []slot // slots is unsorted, because scanning some hundred hashes costs less than moving pointers.
+	cells  []cell // cells is unsorted, because scanning some hundred hashes costs less than moving pointers.
 	digest uint64 // digest is the sum of the hashes in slots.
 	due    int64  // due is the instant before which no entry needs a sweep, in Unix microseconds.
 }
 
-// slot is an entry with its hash, so that searches and pulls need not touch the entry's memory.
-type slot struct {
+// cell is an entry with its hash, so that searches and pulls need not touch the entry's memory.
+type cell struct {
 	hash  uint64 // hash has its keyBits from the hash of the key, and the rest from the hash of the entry.
 	entry Entry
 }
@@ -50,11 +50,11 @@ func (s *Set) leaf(i int) leaf {
 	return leaf{}
 }
 
-// appendSlots appends the slots of a leaf.
-func (s *Set) appendSlots(slots []slot, leaf int) []slot {
+// appendCells appends the slots of a leaf.
+func (s *Set) appendCells(cells []cell, leaf int) []cell {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return append(slots, s.leaf(leaf).slots...)
+	return append(cells, s.leaf(leaf).cells...)
 }
 
 func leafOf(t Table, keyHash uint64) int {
@@ -65,9 +65,9 @@ func leafOf(t Table, keyHash uint64) int {
 func (s *Set) find(t Table, key string) place {
 	hash := s.hash(key)
 	p := place{leaf: leafOf(t, hash), keyHash: hash}
-	for at, slot := range s.leaf(p.leaf).slots {
-		if (slot.hash^hash)&keyBits == 0 && slot.entry.key() == key {
-			p.at, p.entry = at, slot.entry
+	for at, cell := range s.leaf(p.leaf).cells {
+		if (cell.hash^hash)&keyBits == 0 && cell.entry.key() == key {
+			p.at, p.entry = at, cell.entry
 			break
 		}
 	}
@@ -87,9 +87,9 @@ func (s *Set) RefOf(e Entry) Ref {
 func (s *Set) Resolve(refs []Ref) (entries []Entry) {
 	for _, ref := range refs {
 		s.mu.RLock()
-		for _, slot := range s.leaf(int(ref >> 16)).slots {
-			if uint16(slot.hash>>48) == uint16(ref) {
-				entries = append(entries, slot.entry)
+		for _, cell := range s.leaf(int(ref >> 16)).cells {
+			if uint16(cell.hash>>48) == uint16(ref) {
+				entries = append(entries, cell.entry)
 			}
 		}
 		s.mu.RUnlock()
@@ -100,10 +100,10 @@ func (s *Set) Resolve(refs []Ref) (entries []Entry) {
 // replace puts e in a place, or clears the place if e is empty. It returns e as the set keeps it. The caller must hold writing.
 func (s *Set) replace(p place, e Entry) Entry {
 	branch := p.leaf / leavesPerBranch
-	e = s.blocks[branch].exchange(p.entry, e)
-	var old, added slot
+	e = s.arenas[branch].exchange(p.entry, e)
+	var old, added cell
 	if e != "" {
-		added = slot{p.keyHash&keyBits | s.hash(string(e))&^keyBits, e}
+		added = cell{p.keyHash&keyBits | s.hash(string(e))&^keyBits, e}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -111,21 +111,21 @@ func (s *Set) replace(p place, e Entry) Entry {
 		s.leaves[branch] = new([leavesPerBranch]leaf)
 	}
 	l := &s.leaves[branch][p.leaf%leavesPerBranch]
-	if len(l.slots) == 0 {
+	if len(l.cells) == 0 {
 		l.due = never
 	}
 	switch {
 	case p.entry == "":
-		l.slots = append(withRoom(l.slots), added)
+		l.cells = append(withSpareCapacity(l.cells), added)
 	case e != "":
-		old, l.slots[p.at] = l.slots[p.at], added
-	case len(l.slots) == 1:
-		old, l.slots = l.slots[0], nil
+		old, l.cells[p.at] = l.cells[p.at], added
+	case len(l.cells) == 1:
+		old, l.cells = l.cells[0], nil
 	default:
-		last := len(l.slots) - 1
-		old, l.slots[p.at] = l.slots[p.at], l.slots[last]
-		l.slots[last] = slot{}
-		l.slots = l.slots[:last]
+		last := len(l.cells) - 1
+		old, l.cells[p.at] = l.cells[p.at], l.cells[last]
+		l.cells[last] = cell{}
+		l.cells = l.cells[:last]
 	}
 	if e != "" {
 		l.due = min(l.due, e.due(s.swept))
@@ -140,10 +140,10 @@ func (s *Set) replace(p place, e Entry) Entry {
 	return e
 }
 
-// withRoom returns the slots with room for one more. They grow by an eighth, where append would double them.
-func withRoom(slots []slot) []slot {
-	if len(slots) < cap(slots) {
-		return slots
+// withSpareCapacity returns the slots with room for one more. They grow by an eighth, where append would double them.
+func withSpareCapacity(cells []cell) []cell {
+	if len(cells) < cap(cells) {
+		return cells
 	}
-	return append(slices.Grow([]slot(nil), len(slots)+len(slots)/8+4), slots...)
+	return append(slices.Grow([]cell(nil), len(cells)+len(cells)/8+4), cells...)
 }

@@ -79,9 +79,9 @@ func (c Cell) Retyped() bool {
 	return formatted.MatchString(s) || strings.ContainsRune(s, utf8.RuneError)
 }
 
-// Misread reports whether a spreadsheet seems to have opened the cell's UTF-8 as Windows-1252, which makes MÃ¼ller of
+// IsMojibake reports whether a spreadsheet seems to have opened the cell's UTF-8 as Windows-1252, which makes MÃ¼ller of
 // Müller. An apostrophe protects a cell.
-func (c Cell) Misread() bool {
+func (c Cell) IsMojibake() bool {
 	saved, err := charmap.Windows1252.NewEncoder().String(string(c))
 	return err == nil && saved != string(c) && utf8.ValidString(saved) && !strings.HasPrefix(saved, guard)
 }

@@ -212,12 +212,12 @@ func TestFormulaAfterASemicolonIsText(t *testing.T) {
 	}
 }
 
-func TestMisreadIsOnlyUTF8AsWindows1252(t *testing.T) {
+func TestMojibakeIsOnlyUTF8AsWindows1252(t *testing.T) {
 	for c, want := range map[Cell]bool{
 		"MÃ¼ller": true, "äº¬": true,
 		"acme": false, "Müller": false, "SÃO": false, "'MÃ¼ller": false, "東京": false,
 	} {
-		if got := c.Misread(); got != want {
+		if got := c.IsMojibake(); got != want {
 			t.Errorf("%q: %t, want %t", c, got, want)
 		}
 	}

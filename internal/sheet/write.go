@@ -48,7 +48,7 @@ func mayChange(s string) bool {
 	if strings.ContainsFunc(s, unicode.IsDigit) || slices.Contains(truthValues, strings.ToLower(s)) {
 		return true
 	}
-	return Cell(s).Misread() || Cell(s).MayBeTotal()
+	return Cell(s).IsMojibake() || Cell(s).MayBeTotal()
 }
 
 // innerFormula matches a formula after a semicolon, with the apostrophes before it. Where semicolons separate, a

@@ -51,7 +51,7 @@ func TestMistakeInANamespaceKeepsTheLastTokens(t *testing.T) {
 		if err := s.Load([]byte("# a comment\n" + role + " " + other)); fmt.Sprint(err) != "line 2: "+want {
 			t.Errorf("%s: got %v, want %s", role, err, want)
 		}
-		if err := s.Check([]byte("Bearer "+secret), "decide"); err != nil {
+		if err := s.Authorize([]byte("Bearer "+secret), "decide"); err != nil {
 			t.Errorf("the last token after %s: %v", role, err)
 		}
 	}

@@ -21,8 +21,8 @@ const (
 	maxAnswer      = 64 << 10 // bytes of the headers, and of the body
 )
 
-// CheckURL reports why events cannot be posted to a URL. Errors never quote it, because any part may be a secret.
-func CheckURL(text string) error {
+// ValidateURL reports why events cannot be posted to a URL. Errors never quote it, because any part may be a secret.
+func ValidateURL(text string) error {
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" {
 		return errors.New("not a valid URL; write one such as https://billing.example.com/weir, and percent-encode special characters")

@@ -40,12 +40,12 @@ func TestCausesOmitTheURL(t *testing.T) {
 	}
 }
 
-func TestCheckURLQuotesNothing(t *testing.T) {
+func TestValidateURLQuotesNothing(t *testing.T) {
 	for url, valid := range map[string]bool{
 		"https://u:secret@a.invalid:8443/secret?secret": true, "HTTP://[::1]/secret": true,
 		"a.invalid/secret": false, "ftp://secret": false, "https:///secret": false, "https://u:secret%@a": false, "http://a:99999/secret": false,
 	} {
-		if err := CheckURL(url); (err == nil) != valid || err != nil && strings.Contains(err.Error(), "secret") {
+		if err := ValidateURL(url); (err == nil) != valid || err != nil && strings.Contains(err.Error(), "secret") {
 			t.Errorf("%s: %v", url, err)
 		}
 	}

@@ -39,7 +39,7 @@ const (
 
 // Config configures a Sender.
 type Config struct {
-	URL       string // valid by [CheckURL]
+	URL       string // valid by [ValidateURL]
 	UserAgent string
 	Log       *slog.Logger
 	FullLog   *slog.Logger      // for the IDs that a stop drops, if Log leaves out repeated messages; default: Log

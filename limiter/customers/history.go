@@ -33,7 +33,7 @@ func (sv *Service) warnOfHistory(err error) {
 // prevent the change.
 func (sv *Service) historyRecords(changes ...history.Change) []records.Record {
 	batch := sv.History.Records(changes...)
-	if err := sv.engine.Cluster.Records().Check(batch); err != nil {
+	if err := sv.engine.Cluster.Records().Validate(batch); err != nil {
 		sv.warnOfHistory(err)
 		return nil
 	}

@@ -88,7 +88,7 @@ func (sv *Service) CheckOverrides(ctx context.Context, list ...Override) (Overri
 		err = sv.requireStorage(ctx, list)
 	}
 	if err == nil {
-		err = explainFull(sv.engine.Cluster.Records().Check(batch))
+		err = explainFull(sv.engine.Cluster.Records().Validate(batch))
 	}
 	if err != nil {
 		return OverridesSet{}, err

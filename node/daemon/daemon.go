@@ -40,7 +40,7 @@ type Config struct {
 
 	Proxy *engine.Proxy // Proxy is the proxy that has the node inside, or nil.
 
-	CheckPolicy func(*policy.Policy) error // CheckPolicy can refuse a policy at the start or at a reload. It may be nil.
+	ValidatePolicy func(*policy.Policy) error // ValidatePolicy can refuse a policy at the start or at a reload. It may be nil.
 
 	// LacksStorage says that the operator has given neither --snapshot nor --in-memory. The node then refuses limits of a day or more,
 	// and overrides if all other members lack storage, too.
@@ -50,7 +50,7 @@ type Config struct {
 // Open starts a node that answers over HTTP, and in Envoy's protocol if it has an address for that.
 func Open(ctx context.Context, c Config) (*node.Node, error) {
 	if c.Policy != nil { // the node itself checks only when it has joined
-		if err := c.checkStorage(c.Policy); err != nil {
+		if err := c.validateStorage(c.Policy); err != nil {
 			return nil, &node.ConfigError{Field: "policy", Err: err}
 		}
 	}
@@ -63,27 +63,27 @@ func Open(ctx context.Context, c Config) (*node.Node, error) {
 		if c.LacksStorage {
 			n.Cluster().DeclareNoStorage()
 		}
-		all := &fronts{queue: admission.New(), checkPolicy: c.checkPolicy}
+		all := &fronts{queue: admission.New(), validatePolicy: c.validatePolicy}
 		all.queue.Memory = memory.Limit()
 		if c.Primary != "" {
 			all.queue.ReadAhead()
 		}
 		ofAPI, ofEnvoy := connectionsOfFronts(socket.MaxFiles(), all.queue.Memory, c.Envoy != "")
 		web := httpfront.New(httpfront.Config{
-			Limiter:      n.Limiter(),
-			Cluster:      n.Cluster(),
-			Label:        c.Cluster,
-			Self:         n.Self,
-			Now:          c.Now,
-			Log:          n.Log(),
-			Traces:       n.Traces(),
-			ReloadPolicy: n.ReloadPolicy,
-			CheckPolicy:  c.checkPolicy,
-			AdminHosts:   c.AdminHosts,
-			ForwardAuth:  c.ForwardAuth,
-			IdleTimeout:  c.IdleTimeout,
-			Tokens:       &all.tokens,
-			Queue:        all.queue,
+			Limiter:        n.Limiter(),
+			Cluster:        n.Cluster(),
+			Label:          c.Cluster,
+			Self:           n.Self,
+			Now:            c.Now,
+			Log:            n.Log(),
+			Traces:         n.Traces(),
+			ReloadPolicy:   n.ReloadPolicy,
+			ValidatePolicy: c.validatePolicy,
+			AdminHosts:     c.AdminHosts,
+			ForwardAuth:    c.ForwardAuth,
+			IdleTimeout:    c.IdleTimeout,
+			Tokens:         &all.tokens,
+			Queue:          all.queue,
 
 			MaxConnections:     ofAPI,
 			ForwardAuthNoToken: c.ForwardAuthNoToken,
@@ -98,9 +98,9 @@ func Open(ctx context.Context, c Config) (*node.Node, error) {
 		if c.Envoy != "" {
 			config := envoyfront.Config{Limiter: n.Limiter(), Headers: c.EnvoyHeaders, Log: n.Log(), Queue: all.queue}
 			config.MaxConnections = ofEnvoy
-			config.Record = func(_, _ bool, took time.Duration) { n.Limiter().ObserveCall(took) }
+			config.Observe = func(_, _ bool, took time.Duration) { n.Limiter().ObserveCall(took) }
 			if !c.EnvoyNoToken {
-				config.Authorize = func(header string) error { return all.tokens.Check([]byte(header), "decide") }
+				config.Authorize = func(header string) error { return all.tokens.Authorize([]byte(header), "decide") }
 			}
 			envoy := envoyfront.New(config)
 			web.AddMetrics(envoy.Metrics())
@@ -140,10 +140,10 @@ type fronts struct {
 	tokens tokens.Set
 	queue  *admission.Queue
 
-	checkPolicy func(*policy.Policy) error
+	validatePolicy func(*policy.Policy) error
 }
 
-func (all *fronts) CheckPolicy(p *policy.Policy) error { return all.checkPolicy(p) }
+func (all *fronts) ValidatePolicy(p *policy.Policy) error { return all.validatePolicy(p) }
 
 func (all *fronts) Overloaded(within time.Duration) bool { return all.queue.Overloaded(within) }
 

@@ -6,10 +6,10 @@ import "weir/internal/memory"
 // The rest of the files is for other nodes, the admin listener and snapshots.
 func connectionsOfFronts(files int, bytes int64, withEnvoy bool) (ofAPI, ofEnvoy int) {
 	const most, mostKept = 16384, 2048
-	share := files - min(files/8*3, mostKept)
+	filesPerFront := files - min(files/8*3, mostKept)
 	if withEnvoy {
-		share /= 2
+		filesPerFront /= 2
 	}
-	ofAPI = min(share, most, memory.Scale(2*most, bytes)) // one takes about half the memory of a gateway's
-	return ofAPI, min(share, memory.Scale(most, bytes))
+	ofAPI = min(filesPerFront, most, memory.Scale(2*most, bytes)) // one takes about half the memory of a gateway's
+	return ofAPI, min(filesPerFront, memory.Scale(most, bytes))
 }

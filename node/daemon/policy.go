@@ -6,16 +6,16 @@ import (
 	"weir/policy"
 )
 
-// checkPolicy refuses a policy at the start, at a reload, or in a preview.
-func (c Config) checkPolicy(p *policy.Policy) error {
-	if err := c.checkStorage(p); err != nil || c.CheckPolicy == nil {
+// validatePolicy refuses a policy at the start, at a reload, or in a preview.
+func (c Config) validatePolicy(p *policy.Policy) error {
+	if err := c.validateStorage(p); err != nil || c.ValidatePolicy == nil {
 		return err
 	}
-	return c.CheckPolicy(p)
+	return c.ValidatePolicy(p)
 }
 
-// checkStorage refuses a limit of a day or more that a stop would lose, unless the operator accepts that.
-func (c Config) checkStorage(p *policy.Policy) error {
+// validateStorage refuses a limit of a day or more that a stop would lose, unless the operator accepts that.
+func (c Config) validateStorage(p *policy.Policy) error {
 	if !c.LacksStorage {
 		return nil
 	}

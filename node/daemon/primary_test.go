@@ -21,10 +21,10 @@ func readsAhead(front any) bool {
 // embeddedFront is the front of a program that embeds a node.
 type embeddedFront struct{ *httpfront.Front }
 
-func (f embeddedFront) Serve(l node.Listeners)         { f.Front.Serve(l.HTTP, l.Admin) }
-func (embeddedFront) CheckPolicy(*policy.Policy) error { return nil }
-func (embeddedFront) SetTokens([]byte) error           { return nil }
-func (embeddedFront) Overloaded(time.Duration) bool    { return false }
+func (f embeddedFront) Serve(l node.Listeners)            { f.Front.Serve(l.HTTP, l.Admin) }
+func (embeddedFront) ValidatePolicy(*policy.Policy) error { return nil }
+func (embeddedFront) SetTokens([]byte) error              { return nil }
+func (embeddedFront) Overloaded(time.Duration) bool       { return false }
 
 func TestFrontsOfAnEmbeddedNodeReadAheadWithAPrimary(t *testing.T) {
 	for primary, want := range map[string]bool{"a": true, "": false} {

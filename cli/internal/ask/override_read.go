@@ -193,7 +193,7 @@ func (r *overrideReader) warnings() (warnings []string) {
 // read reads a cell that is not empty.
 func (r *overrideReader) read(j *override.JSON, c column, cell sheet.Cell) (err error) {
 	text := unescape(cell.Text())
-	if c.identifies() && cell.Misread() {
+	if c.identifies() && cell.IsMojibake() {
 		return fmt.Errorf("%q looks like UTF-8 that a spreadsheet has misread; "+
 			"export with --spreadsheet, or put ' before it if it is right", text)
 	}

@@ -88,10 +88,10 @@ func (n *Node) Stop() {
 // front adapts the HTTP API to [node.Front].
 type front struct{ *httpfront.Front }
 
-func (f front) Serve(l node.Listeners)         { f.Front.Serve(l.HTTP, l.Admin) }
-func (front) CheckPolicy(*policy.Policy) error { return nil }
-func (front) SetTokens([]byte) error           { return errors.ErrUnsupported } // the node has no tokens file
-func (front) Overloaded(time.Duration) bool    { return false }
+func (f front) Serve(l node.Listeners)            { f.Front.Serve(l.HTTP, l.Admin) }
+func (front) ValidatePolicy(*policy.Policy) error { return nil }
+func (front) SetTokens([]byte) error              { return errors.ErrUnsupported } // the node has no tokens file
+func (front) Overloaded(time.Duration) bool       { return false }
 
 func (n *Node) newFront(of *node.Node) node.Front {
 	return front{httpfront.New(httpfront.Config{

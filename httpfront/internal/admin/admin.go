@@ -47,7 +47,7 @@ type Config struct {
 	ReloadPolicy func() ([]file.Problem, error)
 	Answers      func(visit func(endpoint string, status int, count uint64)) // see [server.Server.VisitAnswers]
 
-	CheckPolicy       func(*policy.Policy) error // returns why this node would refuse a valid policy; may be nil
+	ValidatePolicy    func(*policy.Policy) error // returns why this node would refuse a valid policy; may be nil
 	CertificateExpiry func() time.Time           // zero without TLS
 	WebhookStats      func() webhook.Stats       // may be nil
 	Tokens            *tokens.Set                // may be nil
@@ -57,7 +57,7 @@ type Config struct {
 // Admin answers operators.
 type Admin struct {
 	Config
-	Activity *activity.Recorder   // Activity is where the front records its decisions.
+	Activity *activity.Tracker    // Activity is where the front records its decisions.
 	Metrics  *prometheus.Registry // Metrics has what GET /metrics shows.
 
 	usage      usageLists
@@ -171,7 +171,7 @@ func (a *Admin) readyGet(handle func(*server.Request) server.Answer) func(*serve
 // inNamespace lets a handler run only if the node serves the namespace of the call.
 func (a *Admin) inNamespace(handle func(*server.Request) server.Answer) func(*server.Request) server.Answer {
 	return func(r *server.Request) server.Answer {
-		if p := r.CheckNamespace(); p != nil {
+		if p := r.ValidateNamespace(); p != nil {
 			return p.Answer()
 		}
 		if _, err := a.Engine.Namespace(r.Namespace); err != nil {

@@ -66,15 +66,15 @@ func (a *Admin) block(r *server.Request) server.Answer {
 	if subject.Param != "" {
 		return a.blockParam(r, origin, subject, duration)
 	}
-	name := a.nameOf(&req.CallerRef, caller)
-	if origin.Support && name.Account == "" {
+	identity := a.identityOf(&req.CallerRef, caller)
+	if origin.Support && identity.Account == "" {
 		return notForSupport("name an account or a param").Answer()
 	}
-	room := max(0, blocks.MaxNote-len(req.Reason)-1)
-	req.By = strings.ToValidUTF8(origin.By[:min(len(origin.By), room)], "")
-	name.VerifiedBy = ""
+	bytesLeft := max(0, blocks.MaxNote-len(req.Reason)-1)
+	req.By = strings.ToValidUTF8(origin.By[:min(len(origin.By), bytesLeft)], "")
+	identity.VerifiedBy = ""
 	if origin.Verified {
-		name.VerifiedBy = req.By
+		identity.VerifiedBy = req.By
 	}
 	before := a.Cluster.Blocked(caller)
 	block := cluster.Block{Caller: caller, Rest: duration, Reason: req.Reason, By: req.By}
@@ -82,7 +82,7 @@ func (a *Admin) block(r *server.Request) server.Answer {
 	if err != nil {
 		return (&server.Problem{Status: http.StatusServiceUnavailable, Detail: err.Error()}).Answer()
 	}
-	a.recordBlock(r.Context, origin, name, caller, before, duration)
+	a.auditBlock(r.Context, origin, identity, caller, before, duration)
 	a.Log.Info("a caller is blocked", "caller_hash", hashText(caller), "for", duration.String(), "reason", req.Reason, origin.Attr(), "unreached", unreached)
 	return answer(adminapi.Blocked{Block: a.describeBlock(block), Written: adminapi.Written{Unreached: unreached}})
 }
@@ -104,13 +104,13 @@ func (a *Admin) unblock(r *server.Request) server.Answer {
 	case subject.Param != "":
 		return a.unblockParam(r, origin, subject)
 	}
-	name := a.nameOf(&req, caller)
-	if origin.Support && name.Account == "" {
+	identity := a.identityOf(&req, caller)
+	if origin.Support && identity.Account == "" {
 		return notForSupport("name an account or a param").Answer()
 	}
 	before := a.Cluster.Blocked(caller)
 	was, unreached := a.Cluster.Unblock(r.Context, caller)
-	a.recordBlock(r.Context, origin, name, caller, before, 0)
+	a.auditBlock(r.Context, origin, identity, caller, before, 0)
 	a.Log.Info("a caller is no longer blocked", "caller_hash", hashText(caller), "was_blocked", was, origin.Attr(), "unreached", unreached)
 	return answer(adminapi.Unblocked{Caller: hashText(caller), Was: was, Written: adminapi.Written{Unreached: unreached}})
 }
@@ -121,9 +121,9 @@ func (a *Admin) listBlocks(*server.Request) server.Answer {
 		Blocks []namedBlock `json:"blocks"`
 	}{[]namedBlock{}}
 	for _, b := range a.Cluster.Blocks() {
-		name := a.Customers.History.Blocked(b.Caller)
-		name.VerifiedBy = "" // the answer has by and verified
-		list.Blocks = append(list.Blocks, namedBlock{a.describeBlock(b), name})
+		identity := a.Customers.History.Blocked(b.Caller)
+		identity.VerifiedBy = "" // the answer has by and verified
+		list.Blocks = append(list.Blocks, namedBlock{a.describeBlock(b), identity})
 	}
 	for _, o := range a.Customers.BlockedParams() {
 		list.Blocks = append(list.Blocks, namedBlock{Block: a.describeParamBlock(&o)})

@@ -13,7 +13,7 @@ import (
 
 // correct serves POST /v1/correct. It refunds or resets one count that /v1/why or /v1/usage has shown.
 func (a *Admin) correct(r *server.Request) server.Answer {
-	if p := r.CheckQuery("by", "reason"); p != nil {
+	if p := r.ValidateQuery("by", "reason"); p != nil {
 		return p.Answer()
 	}
 	origin, p := r.Origin()

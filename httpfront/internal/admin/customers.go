@@ -26,7 +26,7 @@ func (a *Admin) answerRefusedCustomers(_ context.Context, text string) ([]limite
 
 // findCustomers serves GET /v1/customers.
 func (a *Admin) findCustomers(r *server.Request) server.Answer {
-	if p := r.CheckQuery("search", "limit"); p != nil {
+	if p := r.ValidateQuery("search", "limit"); p != nil {
 		return p.Answer()
 	}
 	limit, p := queryLimit(r, maxCustomers)

@@ -35,7 +35,7 @@ func (a *Admin) faults(reported map[string]cluster.MemberStatus) []overview.Faul
 	view := a.Cluster.View()
 	others := view.WithOtherPolicy(a.Cluster.Self())
 	self, _ := view.Member(a.Cluster.Self())
-	isCutOff := self.State == ring.Active && saysAlone(reported[self.Name])
+	isCutOff := self.State == ring.Active && reportsAlone(reported[self.Name])
 	for _, m := range view.Members() {
 		add := func(kind faults.Kind, text string) {
 			list = append(list, overview.Fault{Member: m.Name, Fault: faults.Fault{Kind: kind, Text: text}})

@@ -15,7 +15,7 @@ import (
 
 // listHistory serves GET /v1/history. Like the list of overrides, it shows this node's records and asks no other node.
 func (a *Admin) listHistory(r *server.Request) server.Answer {
-	if p := r.CheckQuery("account", "param"); p != nil {
+	if p := r.ValidateQuery("account", "param"); p != nil {
 		return p.Answer()
 	}
 	subject, p := a.querySubject(r)
@@ -66,15 +66,15 @@ func notForSupport(instead string) *server.Problem {
 	return &server.Problem{Status: http.StatusForbidden, Detail: "the role support works on one customer at a time; " + instead}
 }
 
-// nameOf returns the account or the network behind a block. It is zero for an address, and for an unknown hash.
-func (a *Admin) nameOf(ref *adminapi.CallerRef, hash uint64) history.Blocked {
+// identityOf returns the account or the network behind a block. It is zero for an address, and for an unknown hash.
+func (a *Admin) identityOf(ref *adminapi.CallerRef, hash uint64) history.Blocked {
 	if namesNetwork(ref) {
 		return history.Blocked{Network: subnetOf(ref.Caller.IP).String()}
 	}
 	c := ref.Caller
 	if c == nil {
-		if name := a.Customers.History.Blocked(hash); name.Account != "" || name.Network != "" {
-			return name
+		if identity := a.Customers.History.Blocked(hash); identity.Account != "" || identity.Network != "" {
+			return identity
 		}
 		known, _ := a.Customers.CallerOf(hash)
 		c = &known
@@ -82,16 +82,18 @@ func (a *Admin) nameOf(ref *adminapi.CallerRef, hash uint64) history.Blocked {
 	if c.Account == "" {
 		return history.Blocked{}
 	}
-	name := history.Blocked{Account: c.Account, Credential: c.Kind()}
-	if name.Credential == policy.CredentialBearer {
-		name.Application = c.Application
+	identity := history.Blocked{Account: c.Account, Credential: c.Kind()}
+	if identity.Credential == policy.CredentialBearer {
+		identity.Application = c.Application
 	}
-	return name
+	return identity
 }
 
-// recordBlock adds to an account's history that the block of one of its callers has changed. A duration of 0 is no block.
+// auditBlock adds to an account's history that the block of one of its callers has changed. A duration of 0 is no block.
 // Of other callers it only notes the network, and whether the author is verified.
-func (a *Admin) recordBlock(ctx context.Context, origin history.Origin, name history.Blocked, caller uint64, before, after time.Duration) {
+func (a *Admin) auditBlock(
+	ctx context.Context, origin history.Origin, identity history.Blocked, caller uint64, before, after time.Duration,
+) {
 	if before+after == 0 {
 		return
 	}
@@ -102,20 +104,20 @@ func (a *Admin) recordBlock(ctx context.Context, origin history.Origin, name his
 		}
 		return "blocked, " + history.Until(now.Add(rest))
 	}
-	action, record := history.Block, name.Record(caller, now.Add(after))
+	action, record := history.Block, identity.Record(caller, now.Add(after))
 	if after == 0 {
 		action, record = history.Unblock, history.Unblocked(caller)
 	}
-	if name.Account == "" {
+	if identity.Account == "" {
 		wasVerified := a.Customers.History.Blocked(caller).VerifiedBy != ""
-		if wasVerified || name.VerifiedBy != "" || name.Network != "" {
+		if wasVerified || identity.VerifiedBy != "" || identity.Network != "" {
 			a.Customers.History.Add(ctx, nil, record)
 		}
 		return
 	}
-	c := origin.Change(a.Customers.SubjectHash(limiter.Subject{Value: name.Account}), action, name.Credential)
-	if name.Application != "" {
-		c.Name += " " + name.Application
+	c := origin.Change(a.Customers.SubjectHash(limiter.Subject{Value: identity.Account}), action, identity.Credential)
+	if identity.Application != "" {
+		c.Name += " " + identity.Application
 	}
 	c.Before, c.After = describe(before), describe(after)
 	a.Customers.History.Add(ctx, []history.Change{c}, record)

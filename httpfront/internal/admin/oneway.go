@@ -14,8 +14,8 @@ func isUnreached(name string, reported map[string]cluster.MemberStatus) bool {
 	return slices.Contains(reported[name].OneWay, name)
 }
 
-// saysAlone reports whether a member has the fault of a node that is alone.
-func saysAlone(status cluster.MemberStatus) bool {
+// reportsAlone reports whether a member has the fault of a node that is alone.
+func reportsAlone(status cluster.MemberStatus) bool {
 	return slices.ContainsFunc(status.Faults, func(f faults.Fault) bool { return f.Kind == faults.Alone })
 }
 
@@ -26,7 +26,7 @@ func describeOneWay(m ring.Member, reported map[string]cluster.MemberStatus) str
 			" to all nodes. If its address has changed, restart it with the right --advertise"
 	}
 	if isUnreached(m.Name, reported) {
-		if saysAlone(reported[m.Name]) {
+		if reportsAlone(reported[m.Name]) {
 			return ""
 		}
 		return describe("the other nodes")

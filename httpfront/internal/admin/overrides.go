@@ -31,7 +31,7 @@ const (
 
 // setOverrides serves POST /v1/overrides.
 func (a *Admin) setOverrides(r *server.Request) server.Answer {
-	if p := r.CheckQuery("dry_run", "effect", "by"); p != nil {
+	if p := r.ValidateQuery("dry_run", "effect", "by"); p != nil {
 		return p.Answer()
 	}
 	dryRun, p := queryBool(r, "dry_run")
@@ -161,7 +161,7 @@ func (a *Admin) querySubject(r *server.Request) (limiter.Subject, *server.Proble
 // listOverrides serves GET /v1/overrides. A page ends between two subjects. It shows what this node applies, and asks
 // no other node: a write that has not reached a member says so in its own answer.
 func (a *Admin) listOverrides(r *server.Request) server.Answer {
-	if p := r.CheckQuery("account", "param", "limit", "after"); p != nil {
+	if p := r.ValidateQuery("account", "param", "limit", "after"); p != nil {
 		return p.Answer()
 	}
 	subject, p := a.querySubject(r)
@@ -229,7 +229,7 @@ func (a *Admin) removeOverride(r *server.Request) server.Answer {
 	if !a.Ready() {
 		return server.NotReady().Answer()
 	}
-	if p := r.CheckQuery("account", "param", "name", "effect", "by", "reason"); p != nil {
+	if p := r.ValidateQuery("account", "param", "name", "effect", "by", "reason"); p != nil {
 		return p.Answer()
 	}
 	subject, p := a.querySubject(r)

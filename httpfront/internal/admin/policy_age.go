@@ -44,12 +44,12 @@ func (a *Admin) learnPolicyAge(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, a.Cluster.QueryTimeout())
 	defer cancel()
 	others, _ := policyAgeQuery.AskAll(ctx, a.Cluster, "")
-	a.firstPolicy.Store(new(a.firstPolicy.Load().among(slices.Collect(maps.Values(others)))))
+	a.firstPolicy.Store(new(a.firstPolicy.Load().reconcile(slices.Collect(maps.Values(others)))))
 }
 
-// among returns the age of a starting node's policy: that of the member that has had it longest. If the members have
+// reconcile returns the age of a starting node's policy: that of the member that has had it longest. If the members have
 // only other policies, the start has changed it.
-func (own policyAge) among(others []policyAge) policyAge {
+func (own policyAge) reconcile(others []policyAge) policyAge {
 	oldest := own
 	for _, other := range others {
 		if other.Hash != own.Hash && other.Since.Before(own.Since) {

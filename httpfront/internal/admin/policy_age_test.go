@@ -22,7 +22,7 @@ func TestStartingNodeLearnsWhenThePolicyChanged(t *testing.T) {
 		"second of a rollout": {[]policyAge{age("new", 8, true), age("old", 1, false)}, age("new", 8, true)},
 		"beside a stray node": {[]policyAge{age("new", 1, false), age("stray", 5, true)}, age("new", 1, false)},
 	} {
-		if got := own.among(c.others); got != c.want {
+		if got := own.reconcile(c.others); got != c.want {
 			t.Errorf("%s: %v, want %v", name, got, c.want)
 		}
 	}

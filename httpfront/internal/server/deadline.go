@@ -38,13 +38,13 @@ const (
 // follow at once, so it does not count.
 func sweeps(d time.Duration) uint64 { return uint64((d+sweepInterval-1)/sweepInterval) + 1 }
 
-// activity holds the phase of a connection and the number of the last sweep before it.
-type activity struct{ atomic.Uint64 }
+// phaseState holds the phase of a connection and the number of the last sweep before it.
+type phaseState struct{ atomic.Uint64 }
 
-func (a *activity) set(p phase, sweep uint64) { a.Store(sweep*uint64(phases) + uint64(p)) }
+func (s *phaseState) set(p phase, sweep uint64) { s.Store(sweep*uint64(phases) + uint64(p)) }
 
-func (a *activity) get() (p phase, sweep uint64) {
-	v := a.Load()
+func (s *phaseState) get() (p phase, sweep uint64) {
+	v := s.Load()
 	return phase(v % uint64(phases)), v / uint64(phases)
 }
 
@@ -53,8 +53,8 @@ func (c *limitedConn) Read(b []byte) (n int, err error) {
 	c.beginning.Do(c.begin)
 	n, err = c.Conn.Read(b)
 	if n > 0 {
-		if p, _ := c.activity.get(); p == idle {
-			c.activity.set(reading, c.listener.sweep.Load())
+		if p, _ := c.state.get(); p == idle {
+			c.state.set(reading, c.listener.sweep.Load())
 		}
 	}
 	return n, err
@@ -62,9 +62,9 @@ func (c *limitedConn) Read(b []byte) (n int, err error) {
 
 // Write implements net.Conn.
 func (c *limitedConn) Write(b []byte) (int, error) {
-	c.activity.set(writing, c.listener.sweep.Load())
+	c.state.set(writing, c.listener.sweep.Load())
 	n, err := c.Conn.Write(b)
-	c.activity.set(idle, c.listener.sweep.Load())
+	c.state.set(idle, c.listener.sweep.Load())
 	return n, err
 }
 
@@ -89,7 +89,7 @@ func (l *limitedListener) endOverdue() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for c := range l.open {
-		p, began := c.activity.get()
+		p, began := c.state.get()
 		if l.timeouts[p] == 0 || sweep-began < sweeps(l.timeouts[p]) {
 			continue
 		}

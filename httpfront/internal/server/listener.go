@@ -80,7 +80,7 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 		}
 		delay = minDelay
 		limited := &limitedConn{Conn: c, listener: l, host: fair.Host(c)}
-		limited.activity.set(reading, l.sweep.Load())
+		limited.state.set(reading, l.sweep.Load())
 		if l.admit(limited) {
 			return limited, nil
 		}
@@ -91,7 +91,7 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 func (l *limitedListener) admit(c *limitedConn) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.total >= l.max && !l.makeRoom(c.host) {
+	if l.total >= l.max && !l.evictFor(c.host) {
 		return false
 	}
 	l.open[c] = struct{}{}
@@ -101,9 +101,9 @@ func (l *limitedListener) admit(c *limitedConn) bool {
 	return true
 }
 
-// makeRoom evicts a connection for a new one of the given host, and reports whether it did. In a flood none may be
+// evictFor evicts a connection for a new one of the given host, and reports whether it did. In a flood none may be
 // idle. Then a busy one closes after its answer, as long as only a few are about to. mu is held.
-func (l *limitedListener) makeRoom(host string) bool {
+func (l *limitedListener) evictFor(host string) bool {
 	victim, busy := l.findVictim(host)
 	switch {
 	case victim != nil:
@@ -138,7 +138,7 @@ func (l *limitedListener) findVictim(host string) (victim, busy *limitedConn) {
 		if c.host != greediest || c.evicted.Load() {
 			continue
 		}
-		p, began := c.activity.get()
+		p, began := c.state.get()
 		if p == deciding {
 			busy = c
 		}
@@ -211,7 +211,7 @@ type limitedConn struct {
 	net.Conn
 	listener *limitedListener
 	host     string
-	activity activity
+	state    phaseState
 	evicted  atomic.Bool // evicted says that the connection closes to make room for another. It is set with the listener's mu held.
 	unread   atomic.Bool // unread says that the server has answered a request without reading its end.
 

@@ -80,9 +80,9 @@ func (r *Request) refuseNamespace(name, detail string) {
 	r.namespaceProblem = namespaceProblem(detail)
 }
 
-// CheckNamespace returns a problem if the prefix is malformed, or contradicts the token. Handlers call it themselves,
+// ValidateNamespace returns a problem if the prefix is malformed, or contradicts the token. Handlers call it themselves,
 // because forward auth must word the answer for its proxy.
-func (r *Request) CheckNamespace() *Problem { return r.namespaceProblem }
+func (r *Request) ValidateNamespace() *Problem { return r.namespaceProblem }
 
 func namespaceProblem(detail string) *Problem {
 	return &Problem{Status: http.StatusBadRequest, Field: "namespace", Detail: detail}

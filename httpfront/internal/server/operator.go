@@ -32,7 +32,7 @@ func (r *Request) Author() string {
 func (r *Request) Origin() (history.Origin, *Problem) {
 	o := history.Origin{By: r.Author(), Verified: r.holder.Name != "", Support: r.IsFromSupport()}
 	reason := r.Query("reason")
-	if err := history.CheckReason(reason); err != nil {
+	if err := history.ValidateReason(reason); err != nil {
 		return o, &Problem{Status: http.StatusBadRequest, Field: "reason", Detail: err.Error()}
 	}
 	o.Reason = reason
@@ -57,9 +57,9 @@ func (r *Request) IsFromOperator() bool {
 // mayBeEmpty are the query parameters for which an empty value means the default.
 var mayBeEmpty = []string{"after", "by", "name", "reason"}
 
-// CheckQuery returns a problem if the query of a request to the admin listener is malformed, or has an
+// ValidateQuery returns a problem if the query of a request to the admin listener is malformed, or has an
 // unknown, repeated or empty parameter. Otherwise a misspelt dry_run would be a real run.
-func (r *Request) CheckQuery(known ...string) *Problem {
+func (r *Request) ValidateQuery(known ...string) *Problem {
 	head, isAdmin := r.Head.(*adminHead)
 	if !isAdmin {
 		return nil

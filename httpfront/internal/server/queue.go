@@ -11,8 +11,8 @@ import (
 
 // handleInTurn answers a call of an endpoint that waits in the queue. It returns the request that has the answer's memory.
 func (s *Server) handleInTurn(e *Endpoint, r *Request, conn *limitedConn, isFirst bool) (Answer, *Request) {
-	conn.activity.set(deciding, conn.listener.sweep.Load())
-	defer func() { conn.activity.set(reading, conn.listener.sweep.Load()) }() // a pipelined request may follow before any write
+	conn.state.set(deciding, conn.listener.sweep.Load())
+	defer func() { conn.state.set(reading, conn.listener.sweep.Load()) }() // a pipelined request may follow before any write
 	stalled := s.config.StoodStill()
 	if isFirst { // it may have arrived long before the connection was accepted
 		stalled = max(stalled, socket.SinceData(conn.Conn))

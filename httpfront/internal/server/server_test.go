@@ -94,7 +94,7 @@ func newNode(t testing.TB, network network, maxConnections int) *node {
 
 // echo answers with the body if it is JSON.
 func (n *node) echo(r *Request) Answer {
-	if p := r.CheckJSON(); p != nil {
+	if p := r.ValidateJSON(); p != nil {
 		return p.Answer()
 	}
 	if !jsontext.Value(r.Body).IsValid() {

@@ -52,7 +52,7 @@ func TestLoadedTokensReplaceEarlierOnes(t *testing.T) {
 	n.setTokens(someTokens)
 	same(t, "no token", n.send("GET", n.admin+"/v1/cluster", "").Status, 401)
 	same(t, "a token", ask(), 200)
-	same(t, "from a file with a BOM", n.tokens.Check([]byte("Bearer \ufeff"+adminToken), RoleAdmin.String()), nil)
+	same(t, "from a file with a BOM", n.tokens.Authorize([]byte("Bearer \ufeff"+adminToken), RoleAdmin.String()), nil)
 	if err := n.tokens.Load(nil); err == nil {
 		t.Error("an empty file is taken")
 	}

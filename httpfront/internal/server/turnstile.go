@@ -15,8 +15,8 @@ import (
 // scheduler puts heartbeats and the answers of peers behind all of them, and the node seems to hang.
 type turnstile struct {
 	group int // group is the total weight that may pass between two pauses.
-	// lines makes hosts take turns. A hash of the host chooses a line, which is full while its first goroutine waits for its turn.
-	lines [64]chan struct{}
+	// hostQueues makes hosts take turns. A hash of the host chooses a line, which is full while its first goroutine waits for its turn.
+	hostQueues [64]chan struct{}
 
 	turn   chan struct{} // turn is full while a goroutine passes. It guards the fields below.
 	passed int           // passed is the weight that has passed in this group.
@@ -33,8 +33,8 @@ const (
 
 func newTurnstile() *turnstile {
 	t := &turnstile{group: groupPerCPU * runtime.GOMAXPROCS(0), turn: make(chan struct{}, 1)}
-	for i := range t.lines {
-		t.lines[i] = make(chan struct{}, 1)
+	for i := range t.hostQueues {
+		t.hostQueues[i] = make(chan struct{}, 1)
 	}
 	return t
 }
@@ -44,9 +44,9 @@ func (t *turnstile) pass(host string, weight int) {
 	if t == nil {
 		return
 	}
-	line := t.lines[crc32.ChecksumIEEE([]byte(host))%uint32(len(t.lines))]
-	line <- struct{}{}
-	defer func() { <-line }()
+	hostQueue := t.hostQueues[crc32.ChecksumIEEE([]byte(host))%uint32(len(t.hostQueues))]
+	hostQueue <- struct{}{}
+	defer func() { <-hostQueue }()
 	t.turn <- struct{}{}
 	defer func() { <-t.turn }()
 	if t.passed >= t.group {

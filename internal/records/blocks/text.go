@@ -9,7 +9,7 @@ import (
 
 // A text begins with the digest of the writer's whole set, in 8 bytes. Then it has for each entry
 // a record and a note. All numbers are big-endian.
-type record struct {
+type wireEntry struct {
 	Caller    uint64
 	Change    Change
 	Until     int64 // time until the block ends; 0 if it was lifted
@@ -28,11 +28,11 @@ func (e *Entry) note() string {
 }
 
 const (
-	digestSize = 8
-	recordSize = 8 + 16 + 8 + 8 + 1
+	digestSize    = 8
+	wireEntrySize = 8 + 16 + 8 + 8 + 1
 
 	// MaxText is the longest text, in bytes.
-	MaxText = digestSize + MaxEntries*(recordSize+MaxNote)
+	MaxText = digestSize + MaxEntries*(wireEntrySize+MaxNote)
 )
 
 // maxInstant bounds instants and durations, so that the sum of two does not overflow.
@@ -46,7 +46,7 @@ func (s *Set) Encode(entries []Entry, now int64) string {
 	b := binary.BigEndian.AppendUint64(nil, s.Digest(now))
 	for _, e := range entries {
 		note := e.note()
-		b, _ = binary.Append(b, binary.BigEndian, record{e.Caller, e.Change, shift(e.Until, -now), e.KeepUntil - now, uint8(len(note))})
+		b, _ = binary.Append(b, binary.BigEndian, wireEntry{e.Caller, e.Change, shift(e.Until, -now), e.KeepUntil - now, uint8(len(note))})
 		b = append(b, note...)
 	}
 	return string(b)
@@ -69,12 +69,12 @@ func Decode(text string, now int64) (digest uint64, entries []Entry, err error) 
 	}
 	digest, b = binary.BigEndian.Uint64(b), b[digestSize:]
 	for len(b) > 0 {
-		var r record
-		if _, err := binary.Decode(b, binary.BigEndian, &r); err != nil || len(b) < recordSize+int(r.NoteSize) {
+		var r wireEntry
+		if _, err := binary.Decode(b, binary.BigEndian, &r); err != nil || len(b) < wireEntrySize+int(r.NoteSize) {
 			return 0, nil, fmt.Errorf("%w: the last entry is cut", errText)
 		}
-		reason, by, _ := strings.Cut(string(b[recordSize:][:r.NoteSize]), afterReason)
-		b = b[recordSize+int(r.NoteSize):]
+		reason, by, _ := strings.Cut(string(b[wireEntrySize:][:r.NoteSize]), afterReason)
+		b = b[wireEntrySize+int(r.NoteSize):]
 		for _, instant := range []int64{r.Change.At, r.Until, r.KeepUntil} {
 			if instant < -maxInstant || instant > maxInstant {
 				return 0, nil, fmt.Errorf("%w: instant %d is out of range", errText, instant)

@@ -104,8 +104,8 @@ var ErrNoCustomer = errors.New("the role support changes one customer at a time;
 
 const maxReason = 256 // bytes
 
-// CheckReason returns an error if a text cannot be the reason of a change.
-func CheckReason(reason string) error {
+// ValidateReason returns an error if a text cannot be the reason of a change.
+func ValidateReason(reason string) error {
 	switch {
 	case len(reason) > maxReason:
 		return fmt.Errorf("%d bytes, at most %d", len(reason), maxReason)

@@ -21,14 +21,14 @@ type table struct {
 
 // arrays is the memory of a table between two rebuilds.
 type arrays struct {
-	slots      []atomic.Uint64 // slots has values of the type slot. At least one is free, so every search ends.
+	cells      []atomic.Uint64 // cells has values of the type slot. At least one is free, so every search ends.
 	signatures []atomic.Uint32 // signatures has the signature of each slot's key.
 	names      []Name          // names has all lists, including former ones. Index 0 is unused.
 }
 
-// slot has 24 bits of a fingerprint, and the place of its list. It is 0 while it is free. Once taken, it keeps
+// cell has 24 bits of a fingerprint, and the place of its list. It is 0 while it is free. Once taken, it keeps
 // its fingerprint: an empty list still starts at its last name.
-type slot uint64
+type cell uint64
 
 const (
 	tagBits   = 24
@@ -39,38 +39,38 @@ const (
 	maxList = 1<<sizeBits - 1
 )
 
-func newSlot(tag uint64, start, size int) slot {
-	return slot(tag<<(startBits+sizeBits) | uint64(start)<<sizeBits | uint64(size))
+func newCell(tag uint64, start, size int) cell {
+	return cell(tag<<(startBits+sizeBits) | uint64(start)<<sizeBits | uint64(size))
 }
 
 func tagOf(fingerprint uint64) uint64 { return fingerprint & (1<<tagBits - 1) }
 
-func (s slot) tag() uint64 { return uint64(s >> (startBits + sizeBits)) }
-func (s slot) start() int  { return int(s >> sizeBits & (1<<startBits - 1)) }
-func (s slot) size() int   { return int(s & maxList) }
+func (c cell) tag() uint64 { return uint64(c >> (startBits + sizeBits)) }
+func (c cell) start() int  { return int(c >> sizeBits & (1<<startBits - 1)) }
+func (c cell) size() int   { return int(c & maxList) }
 
-func (a *arrays) list(s slot) []Name {
-	end := s.start() + s.size()
-	return a.names[s.start():end:end]
+func (a *arrays) list(c cell) []Name {
+	end := c.start() + c.size()
+	return a.names[c.start():end:end]
 }
 
 // home returns where the search for a tag begins.
-func (a *arrays) home(tag uint64) int { return int(tag * uint64(len(a.slots)) >> tagBits) }
+func (a *arrays) home(tag uint64) int { return int(tag * uint64(len(a.cells)) >> tagBits) }
 
 func (a *arrays) next(at int) int {
-	if at+1 == len(a.slots) {
+	if at+1 == len(a.cells) {
 		return 0
 	}
 	return at + 1
 }
 
 // find returns the fingerprint's slot, or else a free one.
-func (a *arrays) find(fingerprint uint64) (at int, _ slot) {
+func (a *arrays) find(fingerprint uint64) (at int, _ cell) {
 	tag := tagOf(fingerprint)
 	for at = a.home(tag); ; at = a.next(at) {
-		s := slot(a.slots[at].Load())
-		if s == 0 || s.tag() == tag && a.names[s.start()].Fingerprint() == fingerprint {
-			return at, s
+		c := cell(a.cells[at].Load())
+		if c == 0 || c.tag() == tag && a.names[c.start()].Fingerprint() == fingerprint {
+			return at, c
 		}
 	}
 }
@@ -81,8 +81,8 @@ func (t *table) get(fingerprint uint64) []Name {
 	if a == nil {
 		return nil
 	}
-	_, s := a.find(fingerprint)
-	return a.list(s)
+	_, c := a.find(fingerprint)
+	return a.list(c)
 }
 
 // set replaces the fingerprint's list with a copy of the given one, whose names must have that fingerprint.
@@ -106,7 +106,7 @@ func (t *table) set(fingerprint uint64, list []Name) {
 		t.end += copy(a.names[start:], list)
 		a.signatures[at].Store(signatureOf(list))
 	}
-	a.slots[at].Store(uint64(newSlot(tagOf(fingerprint), start, len(list))))
+	a.cells[at].Store(uint64(newCell(tagOf(fingerprint), start, len(list))))
 	t.lists += min(len(list), 1) - min(before, 1)
 	t.names += len(list) - before
 }
@@ -122,7 +122,7 @@ func (t *table) needsRebuild(size int) bool {
 		return true
 	case t.end+size > len(a.names):
 		return true
-	case t.taken >= len(a.slots)*3/4:
+	case t.taken >= len(a.cells)*3/4:
 		return true
 	}
 	return t.end > 2*t.names+spare
@@ -137,25 +137,25 @@ func (t *table) trim() {
 
 // rebuild moves the lists that are not empty to new arrays, with room for a quarter more and a list of that size.
 func (t *table) rebuild(size int) {
-	slots := (t.lists + t.lists/4 + spare) * 4 / 3
+	cells := (t.lists + t.lists/4 + spare) * 4 / 3
 	old, a := t.current.Load(), &arrays{
-		slots:      make([]atomic.Uint64, slots),
-		signatures: make([]atomic.Uint32, slots),
+		cells:      make([]atomic.Uint64, cells),
+		signatures: make([]atomic.Uint32, cells),
 		names:      make([]Name, t.names+t.names/4+size+spare),
 	}
 	t.end = 1 // so that no taken slot is 0
-	for i := 0; old != nil && i < len(old.slots); i++ {
-		s := slot(old.slots[i].Load())
-		if s.size() == 0 {
+	for i := 0; old != nil && i < len(old.cells); i++ {
+		c := cell(old.cells[i].Load())
+		if c.size() == 0 {
 			continue
 		}
-		at := a.home(s.tag())
-		for a.slots[at].Load() != 0 {
+		at := a.home(c.tag())
+		for a.cells[at].Load() != 0 {
 			at = a.next(at)
 		}
-		a.slots[at].Store(uint64(newSlot(s.tag(), t.end, s.size())))
+		a.cells[at].Store(uint64(newCell(c.tag(), t.end, c.size())))
 		a.signatures[at].Store(old.signatures[i].Load())
-		t.end += copy(a.names[t.end:], old.list(s))
+		t.end += copy(a.names[t.end:], old.list(c))
 	}
 	t.taken = t.lists
 	t.current.Store(a)
@@ -176,7 +176,7 @@ func (t *table) matching(signature uint32) iter.Seq[[]Name] {
 			if a.signatures[i].Load()&signature != signature {
 				continue
 			}
-			if s := slot(a.slots[i].Load()); s.size() > 0 && !yield(a.list(s)) {
+			if c := cell(a.cells[i].Load()); c.size() > 0 && !yield(a.list(c)) {
 				return
 			}
 		}
@@ -189,8 +189,8 @@ const prefetched = 64
 // That saves a search among 300,000 names a third of its CPU time; builds with and without it searched at the same time.
 func (a *arrays) prefetch(first int) {
 	var sum byte
-	for i := first; i < min(first+prefetched, len(a.slots)); i++ {
-		for _, n := range a.list(slot(a.slots[i].Load())) {
+	for i := first; i < min(first+prefetched, len(a.cells)); i++ {
+		for _, n := range a.list(cell(a.cells[i].Load())) {
 			sum += n[0] + n[len(n)-1]
 		}
 	}

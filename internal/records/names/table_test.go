@@ -43,20 +43,20 @@ func TestTableGivesSlotsBack(t *testing.T) {
 			x.set(spread(i), []Name{named(spread(i), "a")}[:size])
 		}
 	}
-	if a := x.current.Load(); len(a.slots) > 3*spare || len(a.names) > 3*spare {
-		t.Errorf("an empty table has %d slots and room for %d names", len(a.slots), len(a.names))
+	if a := x.current.Load(); len(a.cells) > 3*spare || len(a.names) > 3*spare {
+		t.Errorf("an empty table has %d slots and room for %d names", len(a.cells), len(a.names))
 	}
 }
 
-func TestACustomerTakesLittleRoom(t *testing.T) {
+func TestACustomerTakesLittleMemory(t *testing.T) {
 	var x table
 	const customers = 4000 // in each shard, with a million in all
 	for periods, most := range []int{1: 41, 2: 61} {
 		for i := range uint64(customers) {
 			x.set(spread(i), slices.Repeat([]Name{named(spread(i), "a")}, periods))
 		}
-		if a := x.current.Load(); periods > 0 && 12*len(a.slots)+16*len(a.names) > most*customers {
-			t.Errorf("%d periods: %d slots and room for %d names", periods, len(a.slots), len(a.names))
+		if a := x.current.Load(); periods > 0 && 12*len(a.cells)+16*len(a.names) > most*customers {
+			t.Errorf("%d periods: %d slots and room for %d names", periods, len(a.cells), len(a.names))
 		}
 	}
 }

@@ -74,8 +74,8 @@ func (x *Index) All(now int64) iter.Seq2[Subject, *Terms] {
 	return func(yield func(Subject, *Terms) bool) {
 		for i := range x.shards {
 			tb := x.shards[i].Load()
-			for j := 0; tb != nil && j < len(tb.slots); j++ {
-				t := tb.slots[j].terms.Load().inForce(now)
+			for j := 0; tb != nil && j < len(tb.cells); j++ {
+				t := tb.cells[j].terms.Load().inForce(now)
 				if t == nil {
 					continue
 				}

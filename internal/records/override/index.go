@@ -126,23 +126,23 @@ func (x *Index) countSubject(param string, change int) {
 
 // table is a hash table with linear probing, for one writer and any number of readers.
 type table struct {
-	slots []slot // slots has a length that is a power of two, and at most three quarters of it are used.
+	cells []cell // cells has a length that is a power of two, and at most three quarters of it are used.
 	used  int    // used counts the slots with a hash, including those of deleted subjects.
 }
 
-// slot keeps its hash when its subject is deleted, so that searches continue past it.
-type slot struct {
+// cell keeps its hash when its subject is deleted, so that searches continue past it.
+type cell struct {
 	hash  atomic.Uint64
 	terms atomic.Pointer[Terms]
 }
 
 // find returns the slot and the overrides of a subject, or nil.
-func (tb *table) find(hash uint64, s Subject) (*slot, *Terms) {
+func (tb *table) find(hash uint64, s Subject) (*cell, *Terms) {
 	if tb == nil {
 		return nil, nil
 	}
 	for i := hash; ; i++ {
-		at := &tb.slots[i&uint64(len(tb.slots)-1)]
+		at := &tb.cells[i&uint64(len(tb.cells)-1)]
 		switch at.hash.Load() {
 		case 0:
 			return nil, nil
@@ -157,12 +157,12 @@ func (tb *table) find(hash uint64, s Subject) (*slot, *Terms) {
 // add adds a subject that the table lacks. It returns the table, or a new one if that was full.
 func (tb *table) add(hash uint64, t *Terms) *table {
 	if tb == nil {
-		tb = &table{slots: make([]slot, 4)}
-	} else if tb.used >= len(tb.slots)/4*3 {
+		tb = &table{cells: make([]cell, 4)}
+	} else if tb.used >= len(tb.cells)/4*3 {
 		tb = tb.rebuild()
 	}
 	for i := hash; ; i++ {
-		if at := &tb.slots[i&uint64(len(tb.slots)-1)]; at.hash.Load() == 0 {
+		if at := &tb.cells[i&uint64(len(tb.cells)-1)]; at.hash.Load() == 0 {
 			at.terms.Store(t)
 			at.hash.Store(hash)
 			tb.used++
@@ -174,18 +174,18 @@ func (tb *table) add(hash uint64, t *Terms) *table {
 // rebuild returns a table that is at most half full, without the slots of deleted subjects.
 func (tb *table) rebuild() *table {
 	size, live := 4, 0
-	for i := range tb.slots {
-		if tb.slots[i].terms.Load() != nil {
+	for i := range tb.cells {
+		if tb.cells[i].terms.Load() != nil {
 			live++
 		}
 	}
 	for size < 2*live {
 		size *= 2
 	}
-	next := &table{slots: make([]slot, size)}
-	for i := range tb.slots {
-		if t := tb.slots[i].terms.Load(); t != nil {
-			next.add(tb.slots[i].hash.Load(), t)
+	next := &table{cells: make([]cell, size)}
+	for i := range tb.cells {
+		if t := tb.cells[i].terms.Load(); t != nil {
+			next.add(tb.cells[i].hash.Load(), t)
 		}
 	}
 	return next

@@ -52,8 +52,8 @@ func (x *Index) sortedSubjects() []string {
 	if o.sorted == nil || len(o.sorted) > 2*x.Len() {
 		o.sorted, o.added = nil, make([]string, 0, x.Len())
 		for i := range x.shards {
-			for tb, j := x.shards[i].Load(), 0; tb != nil && j < len(tb.slots); j++ {
-				if t := tb.slots[j].terms.Load(); t != nil {
+			for tb, j := x.shards[i].Load(), 0; tb != nil && j < len(tb.cells); j++ {
+				if t := tb.cells[j].terms.Load(); t != nil {
 					o.added = append(o.added, t.subjectKey())
 				}
 			}

@@ -12,7 +12,7 @@ func (n *node) refuse(times uint64) { n.refused["x"] += times }
 func (n *node) restarted() *node {
 	again := newNode(n.t, n.config.Name)
 	again.now = n.now
-	again.Recorder = New(again.config)
+	again.Tracker = New(again.config)
 	return again
 }
 

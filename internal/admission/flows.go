@@ -37,9 +37,9 @@ type sender struct {
 	long bool // long says that the bodies have more than minBytes.
 }
 
-// A lane is the part of the queue that holds the waiting calls of one sender. It exists only while a call waits in it. Queue.mu protects
+// A flow is the part of the queue that holds the waiting calls of one sender. It exists only while a call waits in it. Queue.mu protects
 // it.
-type lane struct {
+type flow struct {
 	sender
 	waiting []*waiter // waiting has the calls, the oldest first. It is never empty.
 	bytes   int       // bytes is the sum of the sizes of these calls.
@@ -55,74 +55,74 @@ type lane struct {
 // If the queue is longer than the callers' timeout, the oldest call that is still wanted is about to time out. In
 // strict order, every call would be counted and then answered too late. So while callers leave, the lane starts calls
 // that have a third of their time left. Calls without a caller go first, because their takes cost nothing.
-func (l *lane) choose(now time.Time) int {
-	if now.Sub(l.wantedAt) >= askEvery {
-		if oldest := l.waiting[0]; oldest.Abandoned(now.Sub(oldest.since)) {
-			l.leftAt, l.leftAfter = now, now.Sub(oldest.since)
+func (f *flow) choose(now time.Time) int {
+	if now.Sub(f.wantedAt) >= askEvery {
+		if oldest := f.waiting[0]; oldest.Abandoned(now.Sub(oldest.since)) {
+			f.leftAt, f.leftAfter = now, now.Sub(oldest.since)
 			return 0
 		}
-		l.wantedAt = now
+		f.wantedAt = now
 	}
-	if now.Sub(l.leftAt) >= skipFor {
+	if now.Sub(f.leftAt) >= skipFor {
 		return 0
 	}
-	earliest := now.Add(-l.leftAfter * 2 / 3)
-	i, _ := slices.BinarySearchFunc(l.waiting, earliest, func(w *waiter, t time.Time) int { return w.since.Compare(t) })
-	return min(i, len(l.waiting)-1)
+	earliest := now.Add(-f.leftAfter * 2 / 3)
+	i, _ := slices.BinarySearchFunc(f.waiting, earliest, func(w *waiter, t time.Time) int { return w.since.Compare(t) })
+	return min(i, len(f.waiting)-1)
 }
 
-// lanes gives all senders equal shares of the work, by deficit round robin.
-type lanes struct {
-	bySender     map[sender]*lane
-	round        []*lane // round has all lanes in the order of their turns. The first has its turn now.
+// flows gives all senders equal shares of the work, by deficit round robin.
+type flows struct {
+	bySender     map[sender]*flow
+	round        []*flow // round has all lanes in the order of their turns. The first has its turn now.
 	calls, bytes int     // calls and bytes are the number and the total size of the calls in all lanes.
 }
 
-func (ls *lanes) add(w *waiter) {
+func (fs *flows) add(w *waiter) {
 	from := sender{w.Host, w.Bytes > minBytes}
-	l := ls.bySender[from]
-	if l == nil {
-		if ls.bySender == nil {
-			ls.bySender = make(map[sender]*lane)
+	f := fs.bySender[from]
+	if f == nil {
+		if fs.bySender == nil {
+			fs.bySender = make(map[sender]*flow)
 		}
-		l = &lane{sender: from, credit: quantum}
-		ls.bySender[from] = l
-		ls.round = append(ls.round, l)
+		f = &flow{sender: from, credit: quantum}
+		fs.bySender[from] = f
+		fs.round = append(fs.round, f)
 	}
-	l.waiting = append(l.waiting, w)
-	l.bytes += w.size()
-	ls.bytes += w.size()
-	ls.calls++
+	f.waiting = append(f.waiting, w)
+	f.bytes += w.size()
+	fs.bytes += w.size()
+	fs.calls++
 }
 
 // next removes and returns the call whose turn it is. At least one call must be waiting.
-func (ls *lanes) next(now time.Time) *waiter {
-	for ls.round[0].credit <= 0 {
-		ls.round[0].credit += quantum
-		ls.round = append(ls.round[1:], ls.round[0])
+func (fs *flows) next(now time.Time) *waiter {
+	for fs.round[0].credit <= 0 {
+		fs.round[0].credit += quantum
+		fs.round = append(fs.round[1:], fs.round[0])
 	}
-	l := ls.round[0]
-	w := ls.remove(l, l.choose(now))
-	l.credit -= w.units
+	f := fs.round[0]
+	w := fs.remove(f, f.choose(now))
+	f.credit -= w.units
 	return w
 }
 
 // removeHeaviest removes the newest call of the lane with the most bytes. Its caller has the most time left to ask
 // another node.
-func (ls *lanes) removeHeaviest() *waiter {
-	l := slices.MaxFunc(ls.round, func(a, b *lane) int { return cmp.Compare(a.bytes, b.bytes) })
-	return ls.remove(l, len(l.waiting)-1)
+func (fs *flows) removeHeaviest() *waiter {
+	f := slices.MaxFunc(fs.round, func(a, b *flow) int { return cmp.Compare(a.bytes, b.bytes) })
+	return fs.remove(f, len(f.waiting)-1)
 }
 
-func (ls *lanes) remove(l *lane, i int) *waiter {
-	w := l.waiting[i]
-	l.waiting = without(l.waiting, i)
-	l.bytes -= w.size()
-	ls.bytes -= w.size()
-	ls.calls--
-	if len(l.waiting) == 0 {
-		delete(ls.bySender, l.sender)
-		ls.round = without(ls.round, slices.Index(ls.round, l))
+func (fs *flows) remove(f *flow, i int) *waiter {
+	w := f.waiting[i]
+	f.waiting = without(f.waiting, i)
+	f.bytes -= w.size()
+	fs.bytes -= w.size()
+	fs.calls--
+	if len(f.waiting) == 0 {
+		delete(fs.bySender, f.sender)
+		fs.round = without(fs.round, slices.Index(fs.round, f))
 	}
 	return w
 }
@@ -136,9 +136,9 @@ func without[T any](list []*T, i int) []*T {
 	return list[1:]
 }
 
-func (ls *lanes) longestWait(now time.Time) (longest time.Duration) {
-	for _, l := range ls.round {
-		longest = max(longest, now.Sub(l.waiting[0].since))
+func (fs *flows) longestWait(now time.Time) (longest time.Duration) {
+	for _, f := range fs.round {
+		longest = max(longest, now.Sub(f.waiting[0].since))
 	}
 	return longest
 }

@@ -5,23 +5,23 @@ import (
 	"slices"
 )
 
-// names maps the hashes of callers to their accounts or addresses.
-type names map[string]string
+// identities maps the hashes of callers to their accounts or addresses.
+type identities map[string]string
 
 func hashText(caller uint64) string { return fmt.Sprintf("%016x", caller) }
 
-func (n *names) set(hash, name string) {
+func (n *identities) set(hash, name string) {
 	if name == "" {
 		return
 	}
 	if *n == nil {
-		*n = make(names)
+		*n = make(identities)
 	}
 	(*n)[hash] = name
 }
 
 // of returns the names of the callers in the lists.
-func (n names) of(lists ...counts) (kept names) {
+func (n identities) of(lists ...counts) (kept identities) {
 	for _, list := range lists {
 		for hash := range list {
 			kept.set(hash, n[hash])
@@ -31,7 +31,7 @@ func (n names) of(lists ...counts) (kept names) {
 }
 
 // drainRefused moves refused callers to a list of a step, and notes their accounts.
-func (r *Recorder) drainRefused(from *callers, s *step, list *counts) {
+func (r *Tracker) drainRefused(from *topCounter, s *step, list *counts) {
 	from.drain(func(caller uint64, _ []byte, n uint64) {
 		hash := hashText(caller)
 		list.add(hash, n)
@@ -42,15 +42,15 @@ func (r *Recorder) drainRefused(from *callers, s *step, list *counts) {
 }
 
 // Account returns the account of a caller, if any node has recorded it.
-func (r *Recorder) Account(caller uint64) string {
+func (r *Tracker) Account(caller uint64) string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	account, _ := r.nameOf(hashText(caller))
+	account, _ := r.identityOf(hashText(caller))
 	return account
 }
 
-// nameOf returns the account or an address of a caller, or neither. The caller holds r.mu.
-func (r *Recorder) nameOf(hash string) (account, address string) {
+// identityOf returns the account or an address of a caller, or neither. The caller holds r.mu.
+func (r *Tracker) identityOf(hash string) (account, address string) {
 	for s := range r.steps {
 		if s.Accounts[hash] != "" || s.Addresses[hash] != "" {
 			return s.Accounts[hash], s.Addresses[hash]
@@ -60,9 +60,9 @@ func (r *Recorder) nameOf(hash string) (account, address string) {
 }
 
 // listAccounts names the refused callers. The caller holds r.mu.
-func (r *Recorder) listAccounts(t *Top) {
+func (r *Tracker) listAccounts(t *Top) {
 	for _, c := range slices.Concat(t.Callers, t.ShadowCallers) {
-		account, _ := r.nameOf(c.Hash)
-		(*names)(&t.Accounts).set(c.Hash, account)
+		account, _ := r.identityOf(c.Hash)
+		(*identities)(&t.Accounts).set(c.Hash, account)
 	}
 }

@@ -15,7 +15,7 @@ func TestNamesLetTheirOldBlocksGo(t *testing.T) {
 	}
 	check := func(when string, want int) {
 		t.Helper()
-		for _, b := range n.blocks {
+		for _, b := range n.arenas {
 			if b.dead*4 > b.written {
 				t.Fatalf("%s: %d of %d bytes are dead", when, b.dead, b.written)
 			}
@@ -40,5 +40,5 @@ func TestNamesLetTheirOldBlocksGo(t *testing.T) {
 	check("after half have expired", count/2)
 	n.advance(day)
 	check("after all have expired", 0)
-	same(t, "blocks", n.blocks, [branches]blocks{})
+	same(t, "blocks", n.arenas, [branches]arena{})
 }

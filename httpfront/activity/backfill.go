@@ -5,24 +5,24 @@ import "encoding/json/v2"
 // A node that has just started lacks its own earlier steps, and those of nodes that are gone. The others send it their
 // copies, the latest first. Until it has ten minutes, its lists say where they begin.
 
-// sinceKey is the entry of a request that has [Recorder].since. No node has this name.
+// sinceKey is the entry of a request that has [Tracker].since. No node has this name.
 const sinceKey = ""
 
-// earlier has the steps of all nodes from a number on, up to those that the asking node has.
-type earlier struct {
+// backfill has the steps of all nodes from a number on, up to those that the asking node has.
+type backfill struct {
 	From  int64             `json:"from"`
 	Steps map[string][]step `json:"steps"` // by node, without empty ones
 }
 
 // first returns the first step of the lists.
-func (r *Recorder) first() int64 { return max(r.since, r.current-Steps) }
+func (r *Tracker) first() int64 { return max(r.since, r.current-Steps) }
 
 // stepsBefore returns the latest steps before a number that fill about half a reply, or nil if this node has none.
-func (r *Recorder) stepsBefore(number int64) *earlier {
+func (r *Tracker) stepsBefore(number int64) *backfill {
 	if number <= r.first() {
 		return nil
 	}
-	e := &earlier{From: min(number, r.current), Steps: make(map[string][]step)}
+	e := &backfill{From: min(number, r.current), Steps: make(map[string][]step)}
 	size := 0
 	add := func(name string, h *history) {
 		if s := h.at(e.From); !s.isEmpty() {
@@ -41,7 +41,7 @@ func (r *Recorder) stepsBefore(number int64) *earlier {
 	return e
 }
 
-func (r *Recorder) mergeEarlier(e *earlier) {
+func (r *Tracker) mergeBackfill(e *backfill) {
 	for name, steps := range e.Steps {
 		for _, s := range steps {
 			if name == r.config.Name {
@@ -57,7 +57,7 @@ func (r *Recorder) mergeEarlier(e *earlier) {
 }
 
 // restoreOwn adds a step of this node's previous run.
-func (r *Recorder) restoreOwn(s step) {
+func (r *Tracker) restoreOwn(s step) {
 	if s.Number < r.current {
 		r.store(&r.own, s)
 	}

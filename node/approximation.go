@@ -5,8 +5,8 @@ import (
 	"math"
 )
 
-// describeEstimates returns the text of the fault that the node estimates, or "" if it does not.
-func (n *Node) describeEstimates() string {
+// describeApproximation returns the text of the fault that the node estimates, or "" if it does not.
+func (n *Node) describeApproximation() string {
 	wrong := n.cluster.SketchErrors()
 	if n.cluster.Room().Sketch().Bytes() == 0 && wrong.Exhausted == 0 {
 		return ""
