@@ -5,16 +5,16 @@ import (
 	"time"
 )
 
-// Former names the count that a key had before its bucket's window changed. That count has another fingerprint, because the
-// window is part of the key. The zero Former names none.
+// Former identifies the count that a key had before its bucket's window changed. That count has another fingerprint, because the
+// window is part of the key. The zero Former means that there is no such count.
 type Former struct {
 	Fingerprint uint64
 	Window      time.Duration
 }
 
-// Carry converts a word of the same kind from another window to this rule's. The count
-// of a quota or lockout stays. Remaining times grow or shrink like the window, rounded
-// up, so the same share stays spent.
+// Carry converts a word of the same kind from another window to this rule's window, so that a change of the window does not
+// refill the bucket. A quota or a lockout keeps its number of units. Remaining times grow or shrink like the window, rounded up,
+// so the same share of the limit stays spent.
 func (r Rule) Carry(w Word, window time.Duration, now int64) Word {
 	if r.kind != Quota && r.kind != Lockout {
 		return Word(now + r.carryBucket(max(int64(w)-now, 0), int64(window)))
@@ -26,7 +26,8 @@ func (r Rule) Carry(w Word, window time.Duration, now int64) Word {
 	return Word(ceilTick(now)+ceilTick(scale(rest, r.window, ceilTick(int64(window))))) + Word(count(w))
 }
 
-// carryBucket converts the time in which a bucket drains, with its debt.
+// carryBucket is Carry for a bucket that drains. used is the time in which the bucket drains under the old window, including its
+// debt. The result is that time under this rule.
 func (r Rule) carryBucket(used, window int64) int64 {
 	full := r.burst()
 	if r.Bans() {
@@ -34,7 +35,7 @@ func (r Rule) carryBucket(used, window int64) int64 {
 	}
 	used = min(used, window+r.kind.maxDebt(window))
 	ceiling := full + r.kind.maxDebt(r.window)
-	windows := min(used/window, ceiling/full+1) // more could overflow
+	windows := min(used/window, ceiling/full+1) // More windows would exceed the ceiling anyway, and could overflow.
 	return min(windows*full+scale(used%window, full, window), ceiling)
 }
 

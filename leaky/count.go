@@ -2,19 +2,19 @@ package leaky
 
 import "time"
 
-// The word of a Quota or Lockout is an instant in whole ticks, plus a count of 1 to
-// MaxCount. The sum is later than the instant, so Expired never drops a word that still
+// tick is a microsecond in nanoseconds. The word of a Quota or Lockout is an instant in whole ticks, plus a count of 1 to
+// MaxCount in the three digits that this leaves free. The sum is later than the instant, so Expired never drops a word that still
 // counts.
-const tick = 1000 // ns: a microsecond
+const tick = 1000
 
+// instant and count return the two parts of such a word.
 func instant(w Word) int64 { return int64(w) - count(w) }
 func count(w Word) int64   { return int64(w) % tick }
 
 // ceilTick rounds an instant or a duration up to whole ticks.
 func ceilTick(ns int64) int64 { return (ns + tick - 1) / tick * tick }
 
-// usage returns how many units of a counting word are spent at now, and for how many
-// nanoseconds they still count.
+// usage returns how many units of a Quota or Lockout are spent at now, and for how many more nanoseconds they count.
 func (r Rule) usage(w Word, now int64) (spent, left int64) {
 	left = instant(w) - ceilTick(now)
 	if left <= 0 {
@@ -42,6 +42,7 @@ func (r Rule) takeQuota(w Word, now, cost int64) (Word, Result) {
 	return Word(expiry + spent + cost), res
 }
 
+// takeLockout counts failures even while it refuses, and each of them restarts the window.
 func (r Rule) takeLockout(w Word, now, cost int64) (Word, Result) {
 	res := r.peekCount(w, now, cost)
 	if cost <= 0 {
@@ -61,8 +62,8 @@ func (r Rule) takeLockout(w Word, now, cost int64) (Word, Result) {
 	return max(w, Word(expiry+spent)), res
 }
 
-// peekCount peeks for both counting kinds. A quota refuses a cost that exceeds its
-// remaining units. A lockout refuses once no unit remains.
+// peekCount peeks at a Quota or a Lockout. A quota refuses a cost that exceeds its remaining units. A lockout refuses once no
+// unit remains.
 func (r Rule) peekCount(w Word, now, cost int64) Result {
 	if r.Bans() {
 		return r.banned()
@@ -89,13 +90,14 @@ func (r Rule) refundCount(w Word, now, units int64) Word {
 	switch {
 	case left == 0 || units >= spent:
 		return 0
-	case units == 0: // usage may have cut the count to a new limit
+	case units == 0: // usage may have cut the count to a new limit, which must not be stored.
 		return w
 	}
 	return Word(instant(w) + spent - units)
 }
 
-// ShortQuotaWindow is the longest window of a brief quota, that is, of a [Quota] that forgets its units within seconds.
+// ShortQuotaWindow is the longest window of a short quota, which is a [Quota] that forgets its units within seconds. The reset of
+// such a quota need not wait for the replica.
 const ShortQuotaWindow = 10 * time.Second
 
 // IsShortQuota reports whether the rule is a [Quota] that forgets all its units within [ShortQuotaWindow].

@@ -40,7 +40,7 @@
 //
 // # Debts
 //
-// [Rule.Charge] adds cost·T whether there is room or not. A [Meter] can so hold more
+// [Rule.Charge] adds cost·T even beyond the limit. A [Meter] can so hold more
 // than tau. The excess is its debt, which drains like all other units, so it needs no
 // state of its own. For a Meter the minimum above includes the greatest debt.
 //

@@ -5,10 +5,11 @@ import (
 	"math/bits"
 )
 
-// Fields is a set of those fields of a limit that depend on its kind. Policy files and checks spell them alike.
+// Fields is a set of the fields of a limit that depend on its kind, such as window or burst. Policy files and checks spell them
+// alike.
 type Fields uint16
 
-// The fields that choose a kind, and then the options of kinds.
+// The fields up to FieldRolling choose a kind. The others are options of some kinds.
 const (
 	FieldWindow Fields = 1 << iota
 	FieldPeriod
@@ -45,7 +46,7 @@ func (f Fields) String() string {
 	return fieldNames[bits.TrailingZeros16(uint16(f))]
 }
 
-// Noun returns the name of a choosing field as it stands in "a bucket with a window".
+// Noun returns the name of a field that chooses a kind, with the article that it has in "a bucket with a window".
 func (f Fields) Noun() string {
 	if f == FieldWindow || f == FieldPeriod {
 		return "a " + f.String()
@@ -53,7 +54,7 @@ func (f Fields) Noun() string {
 	return f.String()
 }
 
-// If returns the fields if they are given, and otherwise none.
+// If returns f if given is true, and otherwise the empty set.
 func (f Fields) If(given bool) Fields {
 	if !given {
 		return 0
@@ -78,8 +79,8 @@ func (f Fields) Each() iter.Seq[Fields] {
 	}
 }
 
-// ChooseKind returns the kind of a limit with the given fields, and those of them that do not belong to it. If no field
-// chooses a kind, it is the first with a window. If several do, a window yields, and then the first wins.
+// ChooseKind returns the kind of a limit with the given fields, and the stray fields that this kind does not accept. If no field
+// chooses a kind, the result is [Bucket]. If several do, any other field wins over window, and among those the first wins.
 func ChooseKind(given Fields) (kind *Traits, stray Fields) {
 	kind = &kinds[0]
 	if others := given & ChoosingFields &^ FieldWindow; others != 0 {
@@ -88,7 +89,8 @@ func ChooseKind(given Fields) (kind *Traits, stray Fields) {
 	return kind, given &^ (kind.Field | kind.Options)
 }
 
-// OwnerOfOption returns the choosing field of the only kinds that accept an option, or none if several fields do.
+// OwnerOfOption returns the field that a limit must have to use an option, such as period for zone. It returns the empty set if
+// several fields permit the option.
 func OwnerOfOption(option Fields) Fields {
 	var owners Fields
 	for i := range kinds {
@@ -100,6 +102,7 @@ func OwnerOfOption(option Fields) Fields {
 // Accepts reports whether a limit of this kind may have the field.
 func (t *Traits) Accepts(field Fields) bool { return (t.Field|t.Options)&field != 0 }
 
+// accepting returns the first kind that accepts the field.
 func accepting(field Fields) *Traits {
 	for i := range kinds {
 		if kinds[i].Accepts(field) {

@@ -44,11 +44,11 @@ const (
 	// Slots admits limit requests at a time. Each occupies a slot under its [Check].Ticket, until a
 	// [Release] or for one window.
 	Slots
-	// Fixed admits limit units from its first request on, and all of them return a window later. Package shard has
-	// its words.
+	// Fixed admits limit units from its first request on, and all of them return a window later. Its state takes several words,
+	// so package shard implements it.
 	Fixed
-	// Rolling admits at most limit units in any span of a window. Those of a twentieth of it return together, a
-	// window after the last of them was spent.
+	// Rolling is a sliding window: it admits at most limit units in any window. The units of each twentieth of the window return
+	// together, a window after the last of them was spent.
 	Rolling
 )
 
@@ -83,21 +83,21 @@ type Traits struct {
 	Tickets bool
 	// Calendar says that the kind Counts until an instant of the calendar, with a fingerprint for each period.
 	Calendar bool
-	// Cells is the number of parts into which a kind divides its window, if the kind Counts from its requests on. The units of
-	// one part return together. Cells is 0 for all other kinds.
+	// Cells is the number of parts into which Fixed and Rolling divide their window. The units of one part return together. Cells
+	// is 0 for all other kinds.
 	Cells int
 
 	// The next fields say what actions do.
 
-	// DebtWindows is by how many windows a charge can fill a bucket that Drains beyond its limit. It is 0 if the kind cannot owe.
+	// DebtWindows is the greatest debt of a bucket that drains, in windows. It is 0 if the kind cannot owe.
 	DebtWindows int64
-	// MinDebt is the greatest debt instead, if it is longer than DebtWindows windows.
+	// MinDebt replaces DebtWindows as the greatest debt if it is the longer time.
 	MinDebt time.Duration
 	// Metered says that a bucket of this kind counts the cost of requests, even if its policy does not say so.
 	Metered bool
 	// NoRefund says that a refund cannot undo a take.
 	NoRefund bool
-	// CountsLater says that a request only peeks at the count, and that a further call stores the units. Such a peek needs room
+	// CountsLater says that a request only peeks at the count, and that a further call stores the units. Such a peek needs capacity
 	// for the count even with [Check].PeekOnly.
 	CountsLater bool
 	// CachesRefusals says that units seldom return early, so that other nodes may repeat a refusal for a moment.
@@ -109,7 +109,8 @@ type Traits struct {
 	Carries bool
 	// RunsOn says that the units stay where they are, because the window is no part of the key.
 	RunsOn bool
-	// WindowInKey stands in the key in place of the window. It keeps the keys of the kinds with RunsOn apart.
+	// WindowInKey is the constant that a kind with RunsOn has in its keys instead of the window. It keeps the keys of those kinds
+	// apart.
 	WindowInKey time.Duration
 }
 
@@ -118,7 +119,7 @@ const (
 	periodOptions = FieldCounts | FieldZone | FieldStarts | FieldReport | FieldNotify
 )
 
-// kinds is in the order of the enumeration.
+// kinds has the traits of each kind, in the order of the enumeration.
 var kinds = [...]Traits{
 	{
 		Kind: Bucket, Name: "bucket", Field: FieldWindow, Options: rateOptions, MaxLimit: MaxLimit,
@@ -164,7 +165,7 @@ func (k Kind) Traits() *Traits {
 	return &kinds[k]
 }
 
-// Label returns the kind's name for operators, to whom all kinds that drain are a window.
+// Label returns the kind's name for operators. All kinds that drain have the label "window".
 func (t *Traits) Label() string {
 	if t.Drains {
 		return t.Field.String()
@@ -185,17 +186,17 @@ func KindLabelled(label string) *Traits {
 // Owes reports whether the kind drains, and can hold more than its limit.
 func (t *Traits) Owes() bool { return t.DebtWindows > 0 }
 
-// Absolute reports whether a bucket knows its used units whatever its limit is. Remaining units are then negative
-// beyond the limit. The other kinds keep a share of the limit.
+// Absolute reports whether the kind stores a number of used units that does not depend on the limit. Remaining units are then
+// negative beyond the limit. The other kinds store a share of the limit.
 func (t *Traits) Absolute() bool { return t.Counts || t.Tickets }
 
 // Exclusive reports whether a bucket takes several words, so that a decision needs the partition to itself.
 func (t *Traits) Exclusive() bool { return t.Tickets || t.Cells > 0 }
 
-// OneTally reports whether the word at the check's fingerprint has the whole count.
+// OneTally reports whether the whole count is a single tally, which is the word at the check's fingerprint.
 func (t *Traits) OneTally() bool { return t.Counts && t.Cells <= 1 }
 
-// KeyWindow returns what a bucket's key has for its window.
+// KeyWindow returns the value that stands for the window in a bucket's key.
 func (t *Traits) KeyWindow(window time.Duration) time.Duration {
 	if t.RunsOn {
 		return t.WindowInKey

@@ -16,8 +16,8 @@ func (c *Check) InPeriod(end, now time.Time) {
 	c.Rule = c.Rule.EndingIn(end.Sub(now))
 }
 
-// InLabelledPeriod is [Check.InPeriod] for a period whose counter is named after another instant than
-// its end, because its calendar was edited.
+// InLabelledPeriod is [Check.InPeriod] for a period whose label differs from its end. The label is the instant that identifies
+// the counter. It stays the same when an edit of the calendar moves the end.
 func (c *Check) InLabelledPeriod(label, end, now time.Time) {
 	c.Fingerprint = PeriodOf(c.Fingerprint, label)
 	c.Rule = c.Rule.EndingIn(end.Sub(now))

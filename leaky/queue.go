@@ -10,8 +10,10 @@ const MaxQueue = 10_000
 type Queuing struct {
 	// Waited is how long the request has waited so far. It gives the request its position in the queue.
 	Waited time.Duration
-	// Length is the number of earlier waiters behind which the request gets no place. It is 0 for a last try.
+	// Length is the greatest length of the queue: the request gets no place if that many earlier waiters still lack a slot. It is
+	// 0 for a last try, after which the request does not wait.
 	Length int32
-	// KeepsPlace makes the holder store the request's place. Without it, the holder only says whether there would be one.
+	// KeepsPlace makes the holder store the request's place. Without it, the holder only reports whether the request would get
+	// one.
 	KeepsPlace bool
 }

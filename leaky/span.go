@@ -1,6 +1,6 @@
 package leaky
 
-// peekSpan peeks at an empty bucket of Fixed or Rolling. One that has units takes several words, so package shard decides it.
+// peekSpan peeks at an empty count of Fixed or Rolling. A count with units takes several words, so package shard decides it.
 func (r Rule) peekSpan(cost int64) Result {
 	if r.Bans() {
 		return r.banned()

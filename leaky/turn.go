@@ -6,10 +6,10 @@ import "time"
 // further ahead than its rule allows, so only [Check.Turn] may change it.
 func (c *Check) UsesTurns() bool { return c.Wait|c.Until != 0 && !c.Rule.Traits().Absolute() }
 
-// Turn applies an action to the word of a check that [Check.Queues], and returns the word to store. In an allowed take
-// or peek, RetryAfter is the delay until the request's turn.
+// Turn applies an action to the word of a check that [Check.UsesTurns], and returns the word to store. In an allowed take or
+// peek, RetryAfter is the delay until the request's turn.
 //
-// A take spends its units as if it came at its turn. So among the requests that go ahead in any span, the rate holds.
+// A take spends its units as if it arrived at its turn. So the requests that go ahead keep to the rate in any interval.
 func (c *Check) Turn(action Action, w Word, now int64) (Word, Result) {
 	r, used := c.Rule, max(int64(w)-now, 0)
 	if r.Bans() && !action.Adjusts() {

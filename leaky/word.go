@@ -19,10 +19,9 @@ func Expired(w Word, now int64) bool {
 	return int64(w) <= now
 }
 
-// Take decides a request of the given cost and returns the word to store. A refusal
-// leaves the word unchanged, except that a Lockout counts every failure, even while it
-// refuses. A negative cost is refused with Never, and so is a cost above the limit,
-// which a Lockout however counts as limit failures.
+// Take decides a request of the given cost and returns the word to store. A refusal leaves the word unchanged, except that a
+// Lockout counts every failure, even while it refuses. A negative cost is refused with Never. So is a cost above the limit,
+// except by a Lockout, which counts it as limit failures.
 func (r Rule) Take(w Word, now, cost int64) (Word, Result) {
 	switch r.kind {
 	case Quota:
@@ -90,18 +89,19 @@ func (r Rule) Refund(w Word, now, units int64) Word {
 	return r.refundBucket(w, now, units)
 }
 
-// Balance returns the result of a charge, a refund or a reset that has left this word. Those are
-// always allowed. The rest of the result is that of a peek at one unit.
+// Balance returns the result of a charge, a refund or a reset that has left this word. These actions are always allowed. The rest
+// of the result is that of a peek at one unit.
 func (r Rule) Balance(w Word, now int64) Result {
 	res := r.Peek(w, now, 1)
 	res.Allowed = true
 	return res
 }
 
-// Excess returns how long a word stays fuller than the rule can make it, as the debt of a [Meter]
-// does that has become a [Bucket]. The delays of a result do not include that time.
+// Excess returns for how long a word stays fuller than the rule could make it. That happens if a [Meter] with a debt becomes a
+// [Bucket]. The delays of a result do not include this time.
 func (r Rule) Excess(w Word, now int64) time.Duration {
-	if !r.Traits().Drains || r.Bans() || int64(w)-now <= r.window { // another limit rounds the burst differently
+	// The test uses the window, not the burst, because another limit rounds the burst differently.
+	if !r.Traits().Drains || r.Bans() || int64(w)-now <= r.window {
 		return 0
 	}
 	return time.Duration(max(int64(w)-now-r.depth(), 0))
@@ -155,7 +155,7 @@ func (r Rule) peekBucket(w Word, now, cost int64) Result {
 	}
 	switch {
 	case cost < 0 || cost > r.limit:
-		// Compared before any multiplication: a huge cost cannot overflow.
+		// The cost is compared before any multiplication, so a huge cost cannot overflow.
 		res.Never = true
 	case cost == 0 || used+cost*r.interval <= r.burst():
 		res.Allowed = true
@@ -171,14 +171,14 @@ func (r Rule) refundBucket(w Word, now, units int64) Word {
 		return 0
 	}
 	if units == 0 {
-		return w // not the clamped value of base
+		return w // A refund of nothing must not store the clamped value of base.
 	}
 	return Word(left)
 }
 
-// peekStart peeks for a CooldownStart, which always has room for its one unit.
+// peekStart peeks at a CooldownStart, which always admits its one unit.
 func (r Rule) peekStart(w Word, now, cost int64) Result {
-	res := Result{ResetAfter: time.Duration(max(int64(w)-now, 0))} // may exceed the window
+	res := Result{ResetAfter: time.Duration(max(int64(w)-now, 0))} // This may exceed the window.
 	if res.ResetAfter == 0 {
 		res.Remaining = 1
 	}

@@ -7,14 +7,15 @@ import (
 // ZoneError is how far two zone databases may disagree about the end of a period.
 const ZoneError = time.Hour
 
-// Zoned has the parts of the fingerprint of a [Period] whose end depends on a zone database. With them the
-// holder finds a counter that was begun under another database. The zero Zoned is for all other checks.
+// Zoned has the parts of the fingerprint of a [Period] whose end depends on a zone database. Two nodes can have different
+// databases, and would then count one period in two counters. With these parts, the holder finds the counter that the other node
+// has begun. Other checks have the zero Zoned, unless their period is under a minute.
 type Zoned struct {
-	// Fingerprint is that of the key in its bucket, before [Check.InPeriod] has added a period. It is 0 if the holder shall only
-	// keep the counter, and find no other.
+	// Fingerprint is the check's fingerprint before [Check.InPeriod] has mixed a period into it. It is 0 if the holder must only
+	// keep the counter for longer, and not look for another.
 	Fingerprint uint64
-	// End is the instant after which the asking node names the counter, in Unix seconds. That is usually the period's end by that
-	// node's zone database, but see [Check.InLabelledPeriod].
+	// End is the label under which the asking node counts the period, in Unix seconds. The label is the period's end by that
+	// node's zone database, unless an edit of the calendar has moved the end.
 	End int64
 }
 
@@ -22,12 +23,11 @@ type Zoned struct {
 // [Check.InPeriod], with the same end.
 func (c *Check) InZone(end time.Time) { c.Zoned = Zoned{c.Fingerprint, end.Unix()} }
 
-// IsSubMinutePeriod reports whether the rule is that of a brief [Period], which is one shorter than a minute. A counter outlives its
-// period by a minute or more, so those of brief periods pile up. Call [Check.InZone] for such a rule, so that the holder can
-// drop them.
+// IsSubMinutePeriod reports whether the rule is a [Period] shorter than a minute. A counter outlives its period by a minute or
+// more, so the counters of such periods pile up. Call [Check.InZone] for such a rule, so that the holder can drop them.
 func (r Rule) IsSubMinutePeriod() bool { return r.kind == Period && r.window < periodGrace }
 
-// Earlier returns the fingerprint of the counter of a brief period that has ended so many periods earlier.
+// Earlier returns the fingerprint of the same key's counter that many periods earlier. The period must be under a minute.
 func (c *Check) Earlier(periods int64) uint64 {
 	return PeriodOf(c.Zoned.Fingerprint, time.Unix(c.Zoned.End-periods*c.Rule.window/int64(time.Second), 0))
 }

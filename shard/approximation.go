@@ -6,30 +6,33 @@ import (
 	"weir/leaky"
 )
 
-// approximation is what the sketch knows at one instant about a key that has no count of its own.
+// approximation is the approximate count of one key at one instant: what the sketch knows about a key that has no count in the
+// table. The sketch can count too many units, but never too few.
 type approximation struct {
 	table *Table
 	check *leaky.Check
 	now   int64
 
-	// class selects the sheets of the sketch in which the check's rule counts.
+	// class selects the grids of the sketch in which the check's rule counts.
 	class Class
-	// after is the instant up to which returning units are ignored. It is now, or later for a period.
+	// after excludes old units: only units that return after this instant count. It is now, or later for a period.
 	after int64
 	// units is how many units the key seems to have spent, including shared.
 	units int64
-	// shared is the part of units that comes from the sheets of another class, which [sharedClass] chooses.
+	// shared is the part of units that comes from the grids of another class, which [sharedClass] chooses.
 	shared int64
 	// sharedUntil is when the last of the shared units return, or 0 if there are none.
 	sharedUntil int64
 }
 
-// read asks the sketch, and sets all other fields from table, check and now.
+// read queries the sketch, and sets all other fields from table, check and now.
 func (a *approximation) read() {
 	c, sketch := a.check, &a.table.room.sketch
 	a.class = classOf(c)
 	a.after = a.now
-	if c.Rule.Traits().Calendar { // the sheets of the last period outlive it, and an edit may have moved the end of this one
+	// The grids of the previous period outlive it, and must not count. So only units count that return near the end of this
+	// period or later. A quarter of the window is the tolerance, because an edit may have moved that end.
+	if c.Rule.Traits().Calendar {
 		a.after += int64(max(c.Rule.Interval()-c.Rule.Window()/4, 0))
 	}
 	a.shared, a.sharedUntil = sketch.Count(sharedClass(c), c.Fingerprint, a.after, 0)
@@ -37,7 +40,7 @@ func (a *approximation) read() {
 	a.units += a.shared
 }
 
-// waitFor returns the time until at most so many units count.
+// waitFor returns the time until the key's approximate count has fallen to most units.
 func (a *approximation) waitFor(most int64) time.Duration {
 	if a.units <= most {
 		return 0
@@ -52,7 +55,7 @@ func (a *approximation) waitFor(most int64) time.Duration {
 	return time.Duration(max(until-a.now, 1))
 }
 
-// result returns the result of a peek that needs so many units.
+// result returns the result of a peek that requires need remaining units.
 func (a *approximation) result(need int64) leaky.Result {
 	rule := &a.check.Rule
 	res := leaky.Result{Remaining: max(rule.Limit()-a.units, 0), ResetAfter: a.waitFor(0)}
@@ -74,9 +77,10 @@ func (a *approximation) balance(action leaky.Action) leaky.Result {
 	res.Allowed = true
 	switch kind := rule.Traits(); {
 	case action != leaky.Charge:
-	case a.units > rule.Limit() && (kind.Counts || kind.Owes()): // only a charge states a debt, because Envoy's calls are refused by it
+	// Only a charge reports a debt, because a debt refuses Envoy's calls.
+	case a.units > rule.Limit() && (kind.Counts || kind.Owes()):
 		res.Remaining = rule.Limit() - a.units
-	case kind.Drains: // a later end would mean a debt
+	case kind.Drains: // Callers would take a later ResetAfter for a debt.
 		res.ResetAfter = min(res.ResetAfter, time.Duration(rule.Limit())*rule.Interval())
 	}
 	return res
@@ -93,12 +97,14 @@ func (a *approximation) need() int64 {
 	return a.check.Cost
 }
 
-// life returns for how long the check's cost counts. A debt, a pause and a delayed turn take longer than a window.
+// life returns for how many nanoseconds the check's cost must count. A debt, a pause and a delayed turn take longer than a
+// window.
 func (a *approximation) life() int64 {
 	c := a.check
 	switch window := int64(c.Rule.Window()); {
 	case c.Rule.Traits().Calendar:
-		return int64(c.Rule.Interval() + min(c.Rule.Window()/16, time.Minute)) // for nodes whose clocks are behind
+		// The margin is for nodes whose clocks are behind.
+		return int64(c.Rule.Interval() + min(c.Rule.Window()/16, time.Minute))
 	case c.Rule.Traits().Drains:
 		return max(window, int64(c.Rule.Charge(0, a.now, a.units+c.Cost))-a.now) + int64(c.Until)
 	default:
@@ -106,6 +112,7 @@ func (a *approximation) life() int64 {
 	}
 }
 
+// peek returns the result that take would, and changes nothing.
 func (a *approximation) peek() leaky.Result {
 	empty := a.table.applyToWords(leaky.Peek, a.check, a.now, ignoreChange)
 	if empty.Never || a.units == 0 && !empty.NoCapacity {
@@ -119,10 +126,11 @@ func (a *approximation) peek() leaky.Result {
 		res.Allowed = false
 		return res
 	}
-	res.RetryAfter = empty.RetryAfter // the delay of a turn in another bucket
+	res.RetryAfter = empty.RetryAfter // This is the delay of a turn in another bucket, or 0.
 	return res
 }
 
+// take decides the check by the approximate count, and spends its cost if it is allowed.
 func (a *approximation) take(changed changeFunc) leaky.Result {
 	c := a.check
 	peeked := a.peek()
@@ -136,14 +144,14 @@ func (a *approximation) take(changed changeFunc) leaky.Result {
 		return peeked
 	}
 	res := a.spend(leaky.Take, changed)
-	if !peeked.Allowed { // a lockout counts every failure
+	if !peeked.Allowed { // A lockout counts every failure, even while it refuses.
 		res.Allowed = false
 		res.RetryAfter = res.ResetAfter
 	}
 	return res
 }
 
-// spend counts the cost in the table if there is room, and else in the sketch.
+// spend counts the cost in the table if there is capacity, and else in the sketch.
 func (a *approximation) spend(action leaky.Action, changed changeFunc) leaky.Result {
 	if res, isStored := a.beginCount(action, changed); isStored {
 		return res
@@ -168,14 +176,15 @@ func (a *approximation) spend(action leaky.Action, changed changeFunc) leaky.Res
 	return res
 }
 
-// beginCount gives the key a count with its estimate and the cost, if there is room.
+// beginCount gives the key a count in the table, if there is capacity. The count begins with the approximate units plus the cost.
 func (a *approximation) beginCount(action leaky.Action, changed changeFunc) (_ leaky.Result, isStored bool) {
 	t := a.table
 	if t.peekAtUnit(a.check, a.now).NoCapacity {
 		return leaky.Result{}, false
 	}
 	c := *a.check
-	t.inherit(&c, a.units, a.now, changed) // first, because other calls take no lock once there is a count
+	// The inherited units are stored first, because other calls take no lock once the count exists.
+	t.inherit(&c, a.units, a.now, changed)
 	if !c.Rule.Traits().Calendar && c.Rule.Kind() != leaky.CooldownStart {
 		c.Cost += a.units
 	}

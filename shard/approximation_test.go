@@ -69,7 +69,7 @@ func passes(t *Table, c leaky.Check, requests int, now int64) (n int) {
 	return n
 }
 
-// fill gives the table's room to copies of invented keys, which stay for a year.
+// fill gives the table's capacity to copies of invented keys, which stay for a year.
 func fill(t *Table) {
 	for key := uint64(0); t.room.Held() < t.room.Capacity(); key++ {
 		t.Set(leaky.Derive(3, key), leaky.Word(spanStart+int64(leaky.MaxWindow)), spanStart)
@@ -92,7 +92,7 @@ func fullTable() *Table {
 
 // saturate makes every key of the check's rule seem exhausted.
 func saturate(t *Table, c leaky.Check, now int64) {
-	t.room.sketch.SetSize(0) // so that a sheet has few cells
+	t.room.sketch.SetSize(0) // so that a grid has few cells
 	for key := range uint64(100_000) {
 		t.room.sketch.Add(classOf(&c), key, c.Rule.Limit(), now, sketchWindow)
 	}
@@ -360,7 +360,7 @@ func TestOverflowSlotsHaveABound(t *testing.T) {
 
 func TestConcurrentApproximateCountsAdmitTheLimit(t *testing.T) {
 	table := fullTable()
-	table.room.sketch.SetSize(1 << 28) // so that even in a small sheet no key shares all its cells
+	table.room.sketch.SetSize(1 << 28) // so that even in a small grid no key shares all its cells
 	var passed [200]atomic.Int64
 	var all sync.WaitGroup
 	for range 8 {

@@ -17,7 +17,7 @@ func (t *Table) Generations() (n int) {
 	return n
 }
 
-// Entries returns the number of slots in all generations.
+// Entries returns the number of entries in all generations.
 func (t *Table) Entries() (n int) {
 	for g := t.first.Load(); g != nil; g = g.next.Load() {
 		n += len(g.entries)
@@ -25,7 +25,7 @@ func (t *Table) Entries() (n int) {
 	return n
 }
 
-// Probes returns how many slots a search for the fingerprint visits in the first generation.
+// Probes returns how many entries a search for the fingerprint visits in the first generation.
 func (t *Table) Probes(fingerprint uint64) int {
 	g := t.first.Load()
 	start := g.start(fingerprint)
@@ -42,7 +42,7 @@ func (t *Table) Places() int64 { return t.room.waiters.Load() }
 // Waiters returns the number of places in the queue of one count.
 func (t *Table) Waiters(fingerprint uint64) int { return len(t.queues.byCount[fingerprint].waiters) }
 
-// CachedSlots returns how many seats of a count's row the table has cached.
+// CachedSlots returns how many slots of a count's row the table has cached.
 func (t *Table) CachedSlots(fingerprint uint64) int {
 	if cache := t.cachedSlots.Load(); cache != nil {
 		return len(cache.byCount[fingerprint])

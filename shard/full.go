@@ -2,12 +2,12 @@ package shard
 
 import "weir/leaky"
 
-// OnFull says what happens to a key if its node has no room for a new count.
+// OnFull says what happens to a key if its node has no capacity for a new count.
 type OnFull uint8
 
 const (
-	// Approximate counts the key in the sketch, whose memory it shares with other keys, see outside.go. A check with
-	// [leaky.Check].Billed is admitted instead.
+	// Approximate counts the key in the sketch, whose memory it shares with other keys. Its count may then be too high, so a
+	// check with [leaky.Check].Billed is admitted instead.
 	Approximate OnFull = iota
 	// Refuse refuses the key's requests.
 	Refuse
@@ -18,32 +18,32 @@ const (
 // String returns the value as the policy file spells it.
 func (f OnFull) String() string { return []string{"estimate", "refuse", "admit"}[f] }
 
-// SetOnFull sets what happens when there is no room for a new count.
+// SetOnFull sets what happens when there is no capacity for a new count.
 func (r *Room) SetOnFull(f OnFull) { r.onFull.Store(uint32(f)) }
 
 // OnFull returns what SetOnFull has set.
 func (r *Room) OnFull() OnFull { return OnFull(r.onFull.Load()) }
 
-// Approximated returns the number of takes and charges that found no room, and that an estimate has decided.
+// Approximated returns the number of takes and charges that found no capacity, and were decided by an approximate count.
 func (r *Room) Approximated() int64 { return r.approximated.Load() }
 
-// TurnedAway returns the number of other decisions that found no room. Refused peeks count, too.
+// TurnedAway returns the number of other decisions that found no capacity. Refused peeks count, too.
 func (r *Room) TurnedAway() (admitted, refused int64) {
 	return r.admitted.Load(), r.refused.Load() + r.refusedEarly.Load()
 }
 
-// Full receives a value after a decision has found no room. The owner of the tables should
-// then sweep them.
+// Full returns a channel that receives a value after a decision has found no capacity. The owner of the tables should then sweep
+// them.
 func (r *Room) Full() <-chan struct{} { return r.full }
 
-// peek returns the result of a peek at a count that has no room, given the result for an empty count.
+// peek returns the result of a peek at a count that has no capacity, given the result for an empty count.
 func (r *Room) peek(empty leaky.Result) leaky.Result {
 	empty.NoCapacity = true
 	empty.Allowed = r.OnFull() != Refuse
 	return empty
 }
 
-// turnAway returns the result of a take from a count that has no room, given the results
+// turnAway returns the result of a take from a count that has no capacity, given the results
 // of a take from an empty count and of a peek at it.
 func (r *Room) turnAway(taken, peeked leaky.Result) leaky.Result {
 	if res := r.peek(peeked); !res.Allowed {
@@ -52,13 +52,13 @@ func (r *Room) turnAway(taken, peeked leaky.Result) leaky.Result {
 	return unstored(taken)
 }
 
-// unstored returns the result for units that a table had no room to store.
+// unstored flags a result whose units the table had no capacity to store.
 func unstored(res leaky.Result) leaky.Result {
 	res.NoCapacity = true
 	return res
 }
 
-// countUnstored notes an action that has found no room, and gets no estimate.
+// countUnstored counts an action that has found no capacity, and is not approximated.
 func (r *Room) countUnstored(action leaky.Action, c *leaky.Check, res leaky.Result) {
 	switch {
 	case action == leaky.Peek, c.Cost <= 0:
@@ -75,20 +75,21 @@ func (r *Room) countApproximated() {
 	signal(r.full)
 }
 
-// countRefusal notes a refusal that has found no room.
+// countRefusal counts a refusal for lack of capacity.
 func (r *Room) countRefusal() {
 	r.refused.Add(1)
 	signal(r.full)
 }
 
-// countEarlyRefusal notes the refusal of a check that asks ahead for room.
+// countEarlyRefusal counts the refusal of a check that would store nothing itself, but asks whether a later one would find
+// capacity.
 func (r *Room) countEarlyRefusal() {
 	r.refusedEarly.Add(1)
 	signal(r.full)
 }
 
-// notePeek counts the result if it refuses a peek under [Refuse], and returns it. A take of several counts ends with
-// such a peek, and the holder cannot tell that from other peeks.
+// notePeek returns its result, and counts it if it refuses a peek under [Refuse]. A refused take of several counts ends with such
+// a peek, which the holder cannot distinguish from other peeks.
 func (r *Room) notePeek(action leaky.Action, res leaky.Result) leaky.Result {
 	if res.NoCapacity && !res.Allowed && action == leaky.Peek && r.OnFull() == Refuse {
 		r.countEarlyRefusal()

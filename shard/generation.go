@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// frozen is the fingerprint of an empty slot that a rebuild has closed, and moved is the word of a slot that it has copied
+	// frozen is the fingerprint of an empty entry that a rebuild has closed, and moved is the word of an entry that it has copied
 	// or dropped. Both send a probe on to the next generation. No real word is negative.
 	frozen = ^uint64(0)
 	moved  = leaky.Word(-1)
@@ -24,7 +24,7 @@ const (
 
 // entry holds one word under its fingerprint. The package comment lists its states.
 type entry struct {
-	// fingerprint is 0 while the slot is empty. It changes only once.
+	// fingerprint is 0 while the entry is empty. It changes only once.
 	fingerprint atomic.Uint64
 	// state is the [leaky.Word], or moved.
 	state atomic.Int64
@@ -36,19 +36,18 @@ func (e *entry) swap(from, to leaky.Word) bool {
 	return e.state.CompareAndSwap(int64(from), int64(to))
 }
 
-// generation is an array of slots with a fixed size.
+// generation is an array of entries with a fixed size.
 type generation struct {
 	entries []entry
-	// maxClaims is three quarters of the slots. The others stay unclaimed, so that every probe ends.
+	// maxClaims is three quarters of the entries. The others stay unclaimed, so that every probe ends.
 	maxClaims int64
-	// claims is the number of slots that are claimed, or about to be.
+	// claims is the number of entries that are claimed, or about to be.
 	claims atomic.Int64
 	// next is the generation to which a rebuild moves the words. It is nil until then, and is set under Table.mu.
 	next atomic.Pointer[generation]
 }
 
-// newGeneration returns a generation that is half full with that many words. It has room
-// for half as many more.
+// newGeneration returns a generation that is half full with that many words. Half as many more fit into it.
 func newGeneration(words int) *generation {
 	n := max(minEntries, 2*words)
 	return &generation{entries: make([]entry, n), maxClaims: int64(n) * 3 / 4}
@@ -60,7 +59,7 @@ func (g *generation) start(fingerprint uint64) int {
 	return int(i)
 }
 
-// find returns the slot of the fingerprint, or the empty slot to claim for it. It returns
+// find returns the entry of the fingerprint, or the empty entry to claim for it. It returns
 // nil if the search must continue in the next generation.
 func (g *generation) find(fingerprint uint64) (e *entry, found bool) {
 	entries := g.entries
@@ -80,7 +79,7 @@ func (g *generation) find(fingerprint uint64) (e *entry, found bool) {
 	}
 }
 
-// claim gives the empty slot to the fingerprint. It returns storeNew, storeAgain if
+// claim gives the empty entry to the fingerprint. It returns storeNew, storeAgain if
 // another goroutine was faster, or storeGrow if the generation is full.
 func (g *generation) claim(e *entry, fingerprint uint64) storeResult {
 	if g.claims.Add(1) > g.maxClaims {
@@ -104,8 +103,8 @@ func (g *generation) count(now int64) (live int) {
 	return live
 }
 
-// verify panics if the generation contradicts the package comment. If it is over, all its
-// words must have been moved. Else every fingerprint must be found in its slot.
+// verify panics if the generation contradicts the package comment. over says that a rebuild has finished with the generation, so
+// all its words must have moved. Otherwise a probe must find every fingerprint in its entry.
 func (g *generation) verify(over bool) {
 	for i := range g.entries {
 		e := &g.entries[i]

@@ -2,13 +2,14 @@ package shard
 
 import "weir/leaky"
 
-// This file applies refunds and resets to keys that may have an estimate.
+// This file applies refunds and resets to keys that may have an approximate count.
 //
-// A key with a count of its own does not read its estimate, but it will again once that count is empty. So the estimate
-// falls to what the key has left, wherever its units were taken. Otherwise a unit that was taken in the sketch and refunded
-// in the table would come back.
+// A key with a count in the table does not read its approximate count, but it will again once that count is empty. So a refund
+// lowers the approximate count to the units that the key still has spent, wherever they were taken. Otherwise a unit that was
+// taken in the sketch and refunded in the table would count again later.
 
-// giveBack applies a refund, a reset or a release to the key's count and to its estimate. The caller must hold estimating.
+// giveBack applies a refund, a reset or a release to the key's count and to its approximate count. The caller must hold
+// Table.approximating.
 func (a *approximation) giveBack(action leaky.Action, changed changeFunc) leaky.Result {
 	t, c := a.table, a.check
 	own := c.Rule.Used(t.peekAtUnit(c, a.now))
@@ -30,6 +31,7 @@ func (a *approximation) giveBack(action leaky.Action, changed changeFunc) leaky.
 	return a.balance(action)
 }
 
+// reset empties the key's approximate count in every class that can have its units.
 func (a *approximation) reset() {
 	c, sketch := a.check, &a.table.room.sketch
 	sketch.Reset(a.class.Group, c.Fingerprint, a.after)
@@ -39,14 +41,16 @@ func (a *approximation) reset() {
 	}
 }
 
-// refund lowers the estimate of a key whose own count has so many units, before that count gets the refund.
+// refund lowers the key's approximate count. own is the number of units in the key's count in the table, before that count gets
+// the refund.
 func (a *approximation) refund(own int64) {
 	c, sketch := a.check, &a.table.room.sketch
 	held := a.units
 	if own > 0 {
 		held = own + a.table.inherited(c)
 	}
-	mayBePaused := c.UsesTurns() && held >= c.Rule.Limit() // a sheet cannot tell a pause from a whole limit of units
+	// A refund must not shorten a pause, and a grid cannot distinguish a pause from a whole limit of units.
+	mayBePaused := c.UsesTurns() && held >= c.Rule.Limit()
 	if mayBePaused || c.Rule.Traits().NoRefund || c.Cost <= 0 {
 		return
 	}

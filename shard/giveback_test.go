@@ -130,7 +130,7 @@ func TestResetEmptiesAnApproximateCountEvenIfItIsFalse(t *testing.T) {
 			equal(t, kind.String(), fmt.Sprint(res.Flags == leaky.Flags{Allowed: true}, res.Remaining), "true 5")
 			equal(t, kind.String(), passes(table, c, 2, spanStart), 2)
 			if round == 2 {
-				drain(table) // so the last reset meets a count that has begun with an estimate
+				drain(table) // so the last reset meets a count that has begun with an approximate count
 			}
 			equal(t, kind.String(), passes(table, c, 9, spanStart), 3)
 		}
@@ -229,9 +229,9 @@ func TestRefundFindsAUnitThatWasDroppedAfterARestart(t *testing.T) {
 // loginsAtCapacity is the number of keys whose refunds docs/full-node.md promises to remember.
 const loginsAtCapacity = floodedCapacity / 100
 
-// Each key logs in all the time, so it needs a credit in every sheet.
+// Each key logs in all the time, so it needs a credit in every grid.
 func TestNodeRemembersTheRefundsThatTheManualPromises(t *testing.T) {
-	for _, window := range []time.Duration{2 * time.Hour, 146 * time.Minute, 24 * time.Hour} { // 146 minutes have the most sheets
+	for _, window := range []time.Duration{2 * time.Hour, 146 * time.Minute, 24 * time.Hour} { // 146 minutes have the most grids
 		r, refused := newFloodedRoom(), 0
 		rule, _ := leaky.NewRule(leaky.Bucket, 5, window)
 		for range 60 {
@@ -339,7 +339,7 @@ func withoutLast(times []int64) []int64 {
 	return times[:len(times)-1]
 }
 
-// reload saves the estimates, and replaces them by what it has saved.
+// reload saves the approximate counts, and replaces them by what it has saved.
 func reload(t rapid.TB, e Sketch) {
 	var saved bytes.Buffer
 	if err := e.Encode(&saved); err != nil {

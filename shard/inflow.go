@@ -5,18 +5,18 @@ import (
 	"sync/atomic"
 )
 
-// This file tells the new keys of a node from its copies.
+// This file distinguishes the new keys of a node from the copies that it receives.
 //
-// A hand-over, a merge or a snapshot can fill a node as a flood of invented keys does, but only a flood goes on. So both
-// defences against floods go by the growth beyond what the node has inherited:
+// A hand-over, a merge or a snapshot can fill a node just as a flood of invented keys does, but only a flood continues. So both
+// defences against floods look at the growth beyond the counts that the node has inherited:
 //
 //   - The node drops disposable counters only after new keys have asked for 1/16 of the capacity, see [Inflow.Overrun].
 //   - Invented keys may exceed their shares by an allowance of up to 2/16, see [Inflow.Allows].
 //
 // Neither a hand-over nor a restart renews the allowance, or each would give a flood more memory. A node earns it only
-// with free room in its own partitions, see [Inflow.Review].
+// with free capacity in its own partitions, see [Inflow.Review].
 
-// measured is what an [Inflow] reads of its [Room].
+// measured is the part of a [Room] that an [Inflow] reads.
 type measured interface {
 	Capacity() int64
 	Held() int64
@@ -26,7 +26,8 @@ type measured interface {
 	TurnedAway() (admitted, refused int64)
 }
 
-// Inflow measures the growth of a room. It is safe for concurrent use.
+// Inflow measures by how many new keys a [Room] has grown, without the copies from other nodes and files. It is safe for
+// concurrent use.
 type Inflow struct {
 	room measured
 	// capacity is a copy of the room's capacity, so that the compiler inlines Allows.
@@ -38,17 +39,18 @@ type Inflow struct {
 	inherited atomic.Int64
 	// ceiling is the value of [Room.Held] at which the allowance is spent.
 	ceiling atomic.Int64
-	// forgiven is the number of decisions that had found no room before growth began to count.
+	// forgiven is the number of decisions that had found no capacity before growth began to count.
 	forgiven atomic.Int64
-	// wasUncrowded is true once a review has found the room not crowded, and its own invented counters below half of the capacity.
+	// wasUncrowded becomes true when a review finds that the room is not crowded, and that the invented counters of the node's
+	// own partitions take less than half of the capacity.
 	wasUncrowded atomic.Bool
 }
 
-// newInflow returns the gauge of an empty room. It has no allowance yet.
+// newInflow returns the Inflow of an empty room. It has no allowance yet.
 func newInflow(room measured) *Inflow { return &Inflow{room: room, capacity: room.Capacity()} }
 
-// Expect announces copies. Growth counts anew, unless the room is crowded already: a flood could otherwise hide
-// behind a series of hand-overs.
+// Expect announces that copies are about to arrive. It restarts the measurement of growth, unless the room is crowded already: a
+// flood could otherwise hide behind a series of hand-overs.
 func (in *Inflow) Expect() {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -58,8 +60,8 @@ func (in *Inflow) Expect() {
 	}
 }
 
-// Move keeps that many copies out of the growth. Call it after they have arrived, or with a negative number before they
-// leave. In that order, concurrent calls cannot turn them into lasting growth.
+// Move excludes that many copies from the growth. Call it after they have arrived, or with a negative number before they leave.
+// In that order, concurrent calls cannot mistake them for lasting growth.
 func (in *Inflow) Move(counts int64) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -67,9 +69,9 @@ func (in *Inflow) Move(counts int64) {
 	in.ceiling.Add(counts)
 }
 
-// Review notes that counts have expired, and renews the allowance. own is the number of counts in the partitions and
-// replicas that the membership assigns to this node. The allowance lets their invented keys reach the shares of short
-// windows, and no more.
+// Review accounts for expired counts, and renews the allowance. own is the number of counts in the partitions and replicas that
+// the membership assigns to this node. The allowance lets the invented keys among those reach the shares that [Room] gives to
+// windows under a day, and no more.
 func (in *Inflow) Review(own int64) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -88,7 +90,8 @@ func (in *Inflow) Review(own int64) {
 	}
 }
 
-// Allows reports whether an invented key may exceed its share, given the number of counts with it.
+// Allows reports whether an invented key may exceed its share of the capacity. held is the number of counts, including the new
+// one.
 func (in *Inflow) Allows(held int64) bool {
 	return held <= in.ceiling.Load() && held-in.inherited.Load() <= in.capacity/8
 }
@@ -99,7 +102,7 @@ func (in *Inflow) Overrun() bool {
 	return grown+in.turnedAway()-in.forgiven.Load() >= in.capacity/16
 }
 
-// StartedCrowded reports whether every review since the node's start has found it crowded.
+// StartedCrowded reports whether every review since the node's start has found the room crowded.
 func (in *Inflow) StartedCrowded() bool { return !in.wasUncrowded.Load() }
 
 func (in *Inflow) turnedAway() int64 {

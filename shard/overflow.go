@@ -8,29 +8,29 @@ import (
 	"weir/leaky"
 )
 
-// overflowSlot is a running request that holds a slot of a concurrency limit for which the table had no room.
+// overflowSlot is an occupied slot of a concurrency limit for which the table had no capacity.
 //
-// Other kinds count in the sketch then, but a sketch could not release a slot. A plain list is enough: a guest leaves
-// nothing behind, so only running requests take memory, however many keys they have.
+// Other kinds count in the sketch on a full node, but a sketch could not release a slot. A plain list is enough: a released slot
+// leaves nothing behind, so only running requests take memory, however many keys they have.
 type overflowSlot struct {
-	// ticket is the request's [leaky.Check].Ticket. A guest with the ticket 0 cannot be released or renewed.
+	// ticket is the request's [leaky.Check].Ticket. An overflow slot with the ticket 0 cannot be released or renewed.
 	ticket uint64
 	// until is when the slot expires, on the clock of this table.
 	until int64
 }
 
-// overflowSlots holds the guests of one table.
+// overflowSlots holds the overflow slots of one table.
 type overflowSlots struct {
-	// exist is true while there is a guest. Decisions read it without a lock.
+	// exist is true while there is an overflow slot. Decisions read it without a lock.
 	exist atomic.Bool
-	// byCount has the guests by the fingerprint of their count, and is nil if there are none. Table.estimating protects it.
+	// byCount has the overflow slots by the fingerprint of their count, and is nil if there are none. Table.approximating protects it.
 	byCount map[uint64][]overflowSlot
 }
 
-// maxOverflowSlots returns how many guests all tables may have together.
+// maxOverflowSlots returns how many overflow slots all tables may have together.
 func (r *Room) maxOverflowSlots() int64 { return max(4096, r.capacity/32) }
 
-// applyWithOverflow applies an action to a count of [leaky.Slots] that has guests, or may need one.
+// applyWithOverflow applies an action to a count of [leaky.Slots] that has overflow slots, or may need one.
 func (t *Table) applyWithOverflow(action leaky.Action, c *leaky.Check, now int64, changed changeFunc) leaky.Result {
 	t.approximating.Lock()
 	defer t.approximating.Unlock()
@@ -53,7 +53,8 @@ func (t *Table) applyWithOverflow(action leaky.Action, c *leaky.Check, now int64
 		res.NoCapacity = true
 		res.Remedy = leaky.Stored.If(action.Takes())
 	case asks && len(present) > 0 && res.Remaining <= int64(len(present))+r.slotsOfWaiters(occupied):
-		res.Allowed = false // it gets no place, because a queue does not know of guests
+		// The request gets no place in the queue, because a queue does not know of overflow slots.
+		res.Allowed = false
 		res.RetryAfter = min(maxSlotRetry, c.Rule.Window())
 	default:
 		if res = t.applyToWords(action, c, now, changed); !res.NoCapacity {
@@ -78,13 +79,15 @@ func (t *Table) applyWithOverflow(action leaky.Action, c *leaky.Check, now int64
 	return res
 }
 
-// keepOverflow removes the guests of a count for which stays is false, and returns the others. The caller must hold estimating.
+// keepOverflow removes the overflow slots of a count for which stays is false, and returns the others. The caller must hold
+// Table.approximating.
 func (t *Table) keepOverflow(fingerprint uint64, stays func(overflowSlot) bool) []overflowSlot {
 	present := slices.DeleteFunc(t.overflow.byCount[fingerprint], func(o overflowSlot) bool { return !stays(o) })
 	t.setOverflow(fingerprint, present)
 	return present
 }
 
+// setOverflow replaces the overflow slots of a count. The caller must hold Table.approximating.
 func (t *Table) setOverflow(fingerprint uint64, present []overflowSlot) {
 	o := &t.overflow
 	t.room.overflowSlots.Add(int64(len(present) - len(o.byCount[fingerprint])))
@@ -97,12 +100,12 @@ func (t *Table) setOverflow(fingerprint uint64, present []overflowSlot) {
 		o.byCount[fingerprint] = present
 	}
 	if len(o.byCount) == 0 {
-		o.byCount = nil // a map never shrinks
+		o.byCount = nil // A map never shrinks.
 	}
 	o.exist.Store(o.byCount != nil)
 }
 
-// sweepOverflow removes the guests whose slots have expired.
+// sweepOverflow removes the overflow slots that have expired.
 func (t *Table) sweepOverflow(now int64) {
 	if !t.overflow.exist.Load() {
 		return

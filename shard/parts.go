@@ -6,13 +6,15 @@ import (
 	"weir/leaky"
 )
 
-// A tally need not be a count of its own. It may be the cell of a rolling count, the length of a row of slots, the inherited
-// units of a period, or the receipt of a restore. Dropping such a part would change a count that stays, and no estimate could make
-// up for that. A table knows no rules, so it tells a part by the other words of its count, whose fingerprints have the same base.
+// A flooded node drops tallies, but a tally need not be a count of its own. It may be a part of another count: the cell of a
+// rolling count, the length of a row of slots, the inherited units of a period, or the receipt of a restore. Dropping a part
+// would corrupt a count that stays, and no approximate count could make up for that. A table knows no rules, so it recognizes a
+// part by the other words of its count, whose fingerprints have the same base.
 //
-// The marks of notices are counters of their own. If one is dropped, its notice may be repeated under the same ID.
+// The states of notices are counters of their own. If one is dropped, its notice may be repeated under the same ID.
 
-// IsPart reports whether a tally belongs to a further count that is live. It does not know cells, see [Table.RollingCells].
+// IsPart reports whether a tally is a part of another count that is live. It does not recognize cells, which [Table.RollingCells]
+// finds.
 func (t *Table) IsPart(fingerprint uint64, now int64) bool {
 	isLive := func(fingerprint uint64) bool { return !leaky.Expired(t.Get(fingerprint), now) }
 	if isLive(leaky.CountOfInherited(fingerprint)) || isLive(leaky.CountOfReceipt(fingerprint)) {
@@ -57,7 +59,8 @@ func (t *Table) RollingCells(now int64) map[uint64]bool {
 	return cells
 }
 
-// filter has a bit for each of some fingerprints. It is much smaller than their table, so a search for missing ones stays in the cache.
+// filter is a Bloom filter with one bit for each fingerprint. It is much smaller than the table, so a search for missing
+// fingerprints stays in the CPU's cache.
 type filter []uint64
 
 func newFilter(fingerprints int) filter { return make(filter, fingerprints/4+1) }

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// The holder tells each waiter how long to pause before it asks again. Short pauses keep the slots busy, and long ones
-// spare the nodes. So a waiter asks the more often, the nearer its turn is.
+// The holder gives each waiter a pause, after which it asks again. Short pauses keep the slots busy, and long ones spare the
+// nodes. So the nearer a waiter's turn is, the more often it asks.
 //
 // If a waiter dies, a slot can be idle for longestPause + grace + watchfulPause, which is less than a second.
 const (
@@ -25,7 +25,7 @@ const (
 // no slot is free.
 func (r *slotRow) pause(o occupancy, ahead []waiter, unserved int64) time.Duration {
 	limit := r.check.Rule.Limit()
-	// The pause is an eighth of the estimated wait. The next in turn asks more often, because its slot is idle until it does.
+	// The pause is an eighth of the expected wait. The first waiter asks more often, because its slot is idle until it asks.
 	expected := r.timePerTurn(o) / 32 * time.Duration(4*unserved+1)
 	least := shortestPause + shortestJob*time.Duration(unserved)/time.Duration(limit)
 	pause := min(max(expected, least), longestPause)
@@ -35,7 +35,7 @@ func (r *slotRow) pause(o occupancy, ahead []waiter, unserved int64) time.Durati
 	return pause
 }
 
-// timePerTurn guesses from the ages of the occupants how much time passes between two releases.
+// timePerTurn guesses the time between two releases, from how long the present occupants have had their slots.
 func (r *slotRow) timePerTurn(o occupancy) time.Duration {
 	if o.used == 0 {
 		return 0
@@ -43,12 +43,12 @@ func (r *slotRow) timePerTurn(o occupancy) time.Duration {
 	youngest := r.expiry() - o.last
 	oldest := r.expiry() - o.first
 	guess := time.Duration(min(youngest, oldest/r.check.Rule.Limit()))
-	return min(max(guess, 0), 32*longestPause) // an edit of hold can make an age negative
+	return min(max(guess, 0), 32*longestPause) // An edit of hold can make an age negative.
 }
 
 // outlast reports whether at least n of the places last beyond an instant.
 func outlast(places []waiter, n, instant int64) bool {
-	for _, w := range slices.Backward(places) { // the last ones have the longest pauses
+	for _, w := range slices.Backward(places) { // The last places have the longest pauses, so the search ends sooner.
 		if n <= 0 {
 			break
 		}

@@ -7,10 +7,12 @@ import (
 	"weir/leaky"
 )
 
-// penaltyCapacityRule is the rule by which penalties need room: that of long-lived counts, however soon one ends.
+// penaltyCapacityRule is the rule under which a penalty asks for capacity. A penalty competes with the long-lived counts, however
+// soon it ends.
 var penaltyCapacityRule, _ = leaky.NewRule(leaky.Bucket, 1, longWindow)
 
-// applyWithPenalty applies an action to a bucket with block_for, see [leaky.Penalty].
+// applyWithPenalty applies an action to a count with block_for. While a penalty lasts, it refuses takes and peeks without
+// spending. Otherwise a take or a charge that exceeds the limit starts the next penalty.
 func (t *Table) applyWithPenalty(action leaky.Action, c *leaky.Check, now int64, changed changeFunc) leaky.Result {
 	if action == leaky.Reset {
 		t.put(c.Penalty.End(), 0, now, changed)
@@ -41,7 +43,7 @@ func (t *Table) applyWithPenalty(action leaky.Action, c *leaky.Check, now int64,
 	return res
 }
 
-// ownResult applies an action as if the count had no penalty.
+// ownResult applies an action to the count alone, as if it had no penalty.
 func (t *Table) ownResult(action leaky.Action, c *leaky.Check, now int64, changed changeFunc) leaky.Result {
 	res := t.applyToCount(action, c, now, changed)
 	if left := c.Penalty.PeriodLeft; left > 0 {
@@ -51,13 +53,13 @@ func (t *Table) ownResult(action leaky.Action, c *leaky.Check, now int64, change
 	return res
 }
 
-// penalized returns the refusal by a penalty that lasts so long, given the count's own result.
+// penalized turns the count's own result into the refusal of a penalty that lasts for rest.
 func penalized(res leaky.Result, rest time.Duration) leaky.Result {
 	if res.Never {
 		return res
 	}
 	if res.Allowed {
-		res.RetryAfter = 0 // the delay of a turn
+		res.RetryAfter = 0 // This was the delay of a turn, which the request no longer gets.
 	}
 	res.Flags = leaky.Flags{}
 	res.RetryAfter = max(res.RetryAfter, rest)
@@ -69,8 +71,8 @@ func exhausted(c *leaky.Check, res leaky.Result) bool {
 	return !res.Allowed && !res.Never && !res.NoCapacity && !c.Rule.Bans()
 }
 
-// flagIfInherited sets NoCapacity in a refusal if the count may still hold units of the estimate with which it began. Such a refusal may
-// be false, and so starts no penalty.
+// flagIfInherited sets NoCapacity in a refusal if the count may still hold units of the approximate count with which it began.
+// Such a refusal may be false, and the flag keeps it from starting a penalty.
 func (t *Table) flagIfInherited(c *leaky.Check, res leaky.Result, now int64) leaky.Result {
 	if exhausted(c, res) && t.mayHoldInherited(c, now) {
 		res.NoCapacity = true
@@ -84,17 +86,18 @@ func (t *Table) overcharges(c *leaky.Check, now int64) bool {
 	return exhausted(c, res) || res.Never && c.Cost > 0
 }
 
-// lacksCapacityForCharge decides a check of cost 0 if the node could not store the charge that may follow, or if that
-// charge could start no penalty. Only a penalty refuses a cost of 0, so the key would otherwise have no limit.
+// lacksCapacityForCharge decides a check of cost 0 on a full node. Such a check usually precedes a charge, as for a failed login,
+// and only a penalty refuses it. So the key would have no limit if the node could not store that charge, or the penalty that it
+// would start. The function then reports true, and returns the result of a peek at one unit.
 func (t *Table) lacksCapacityForCharge(action leaky.Action, c *leaky.Check, now int64) (_ leaky.Result, lacks bool) {
 	unit := *c
 	unit.Cost = 1
 	res := t.flagIfInherited(c, t.ownResult(leaky.Peek, &unit, now, ignoreChange), now)
 	if exhausted(c, res) && t.lacksCapacityForPenalty(c.Penalty) {
-		if action.Takes() || c.Attempt { // an operator's look must not make the node seem full
+		if action.Takes() || c.Attempt { // An operator's peek must not make the node seem full.
 			t.room.countEarlyRefusal()
 		}
-		res.RetryAfter = min(res.RetryAfter, c.Penalty.For[0]) // room may return long before a period ends
+		res.RetryAfter = min(res.RetryAfter, c.Penalty.For[0]) // Capacity may return long before a period ends.
 		return res, true
 	}
 	return t.room.notePeek(leaky.Peek, res), res.NoCapacity
@@ -104,7 +107,7 @@ func (t *Table) lacksCapacityForPenalty(p *leaky.Penalty) bool {
 	return len(p.For) > 0 && t.Get(p.End()) == 0 && t.room.lacks(p.End(), &penaltyCapacityRule)
 }
 
-// startPenalty starts the next penalty, and returns its duration. That is 0 if the node has no room for it.
+// startPenalty starts the next penalty, and returns its duration. That is 0 if the node has no capacity for it.
 func (t *Table) startPenalty(c *leaky.Check, now int64, changed changeFunc) time.Duration {
 	p := c.Penalty
 	if len(p.For) == 0 {
@@ -143,7 +146,7 @@ func (r *Room) penalties() *penaltyCounts {
 }
 
 func (c *penaltyCounts) add(bucket uint64) {
-	const maxBuckets = 10_000 // other nodes choose the numbers
+	const maxBuckets = 10_000 // Other nodes choose the hashes, so the map needs a bound.
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.byBucket[bucket] > 0 || len(c.byBucket) < maxBuckets {

@@ -14,18 +14,19 @@ import (
 // Requests that wait for one of [leaky.Slots] have places in the queue of their count, and keep them by asking again.
 // A free slot is promised to the oldest waiter that may use it, so no other request gets it.
 //
-// A queue is neither copied nor saved, because only the order depends on it, never the limit. Each request says how long
-// it has waited, so it regains its position after a lapse or at a new holder, and no two clocks are compared.
+// A queue is neither copied nor saved, because only the order of requests depends on it, never the limit. Each request says how
+// long it has waited. So it regains its position after its place has lapsed, or at a new holder, and no two clocks are compared.
 
-// waiter is a place in a queue.
+// waiter is the place of one request in a queue.
 type waiter struct {
 	ticket  uint64
 	arrived int64 // arrived is the instant of the request's first ask, on the clock of this table.
 	lapses  int64 // lapses is the instant at which the place ends, unless the request asks again.
-	limit   int64 // limit is that of the request, because plans can have different limits in one count.
+	limit   int64 // limit is the request's limit, because plans can have different limits in one count.
 }
 
-// compareWaiters is a total order. The requests of a batch arrive at one instant, and must not wait for each other.
+// compareWaiters orders waiters by arrival, and then by ticket. The order must be total, because the requests of a batch arrive
+// at one instant, and must not wait for each other.
 func compareWaiters(a, b waiter) int {
 	return cmp.Or(cmp.Compare(a.arrived, b.arrived), cmp.Compare(a.ticket, b.ticket))
 }
@@ -38,7 +39,7 @@ type queue struct {
 	intactUntil int64
 }
 
-// dropLapsed removes the places that have lapsed, except those that isSpared reports.
+// dropLapsed removes the places that have lapsed, except those for which isSpared is true.
 func (q *queue) dropLapsed(now int64, isSpared func(waiter) bool) {
 	q.waiters = slices.DeleteFunc(q.waiters, func(w waiter) bool { return w.lapses <= now && !isSpared(w) })
 	q.intactUntil = math.MaxInt64
@@ -47,8 +48,8 @@ func (q *queue) dropLapsed(now int64, isSpared func(waiter) bool) {
 	}
 }
 
-// find returns the position of the place with the waiter's ticket, or -1. The delays of a request's asks differ little, and
-// its place has the earliest of their arrivals. So the search goes from the arrival of this ask towards the older places first.
+// find returns the position of the place with the waiter's ticket, or -1. Each ask of a request computes nearly the same arrival,
+// and its place has the earliest of them. So the search begins at the arrival of this ask, and tries the older places first.
 func (q *queue) find(w waiter) int {
 	expected, isExact := slices.BinarySearchFunc(q.waiters, w, compareWaiters)
 	if isExact {
@@ -80,16 +81,16 @@ type queues struct {
 	byCount map[uint64]queue
 }
 
-// queueVerdict is what a queue means for one request.
+// queueVerdict is the answer of a queue to one request.
 type queueVerdict struct {
 	mustWait bool          // mustWait says that no free slot is left for the request.
 	pause    time.Duration // pause is the time until the request should ask again. It is 0 unless it waits with a place.
 }
 
-// ExpectWaiters tells the table that it decides instead of another node's from now on. The waiters of that node
-// return in any order, so none of them gets a slot until all have had the time to ask.
+// ExpectWaiters notes that this table has taken over from another node's table. That node's queues are lost, and its waiters
+// return in any order. So none of them gets a slot until all have had the time to ask.
 func (t *Table) ExpectWaiters(now int64) {
-	if t.Len() > 0 { // nobody waits for a table without counts
+	if t.Len() > 0 { // A table without counts can have no waiters.
 		t.queues.movedAt.Store(now)
 	}
 }
@@ -97,8 +98,8 @@ func (t *Table) ExpectWaiters(now int64) {
 // mostWaiters returns how many places all tables may have together.
 func (r *Room) mostWaiters() int64 { return max(4*leaky.MaxQueue, r.capacity/32) }
 
-// hasPlaceBehind reports whether the node has a place for a request behind so many others. A queue may only be as long
-// as the number of places that are left. So flooded queues shrink as the node fills, and short ones still find places.
+// hasPlaceBehind reports whether the node has a place for a request with that many waiters ahead. A queue may only be as long as
+// the number of places that are left. So flooded queues shrink as the node fills, and short ones still find places.
 func (r *Room) hasPlaceBehind(ahead int, isInQueue bool) bool {
 	left := r.mostWaiters() - r.waiters.Load()
 	if isInQueue {
@@ -107,7 +108,8 @@ func (r *Room) hasPlaceBehind(ahead int, isInQueue bool) bool {
 	return int64(ahead) < left
 }
 
-// consultQueue returns the standing of the check's request, and stores its place if the check says so.
+// consultQueue decides whether the check's request must wait. With Queuing.KeepsPlace, it also stores or removes the request's
+// place.
 func (r *slotRow) consultQueue(o occupancy) queueVerdict {
 	c, q := r.check, &r.table.queues
 	if c.Queuing == (leaky.Queuing{}) && !q.exist.Load() {
@@ -187,8 +189,9 @@ func raiseLimits(queue []waiter, from, to int64) {
 	}
 }
 
-// keepEarliest gives the last of the waiters the earlier of its two arrivals, moves it to its position, and returns that
-// arrival. A delay on the way to the holder makes an arrival seem later, so the earliest one is the most exact.
+// keepEarliest gives the last of the waiters the earlier of its stored arrival and the given one. It moves the waiter to its new
+// position, and returns that arrival. A delay on the way to the holder makes an arrival seem later, so the earliest one is the
+// most exact.
 func keepEarliest(waiters []waiter, arrived int64) int64 {
 	last := len(waiters) - 1
 	w := waiters[last]
@@ -212,7 +215,7 @@ func (r *slotRow) promisedSlots(o occupancy, ahead []waiter) (promised int64) {
 	return promised
 }
 
-// slotsOfWaiters is [row.promisedSlots] for a caller that does not hold the mutex of the queues.
+// slotsOfWaiters is [slotRow.promisedSlots] for a caller that does not hold the mutex of the queues.
 func (r *slotRow) slotsOfWaiters(o occupancy) int64 {
 	q := &r.table.queues
 	if !q.exist.Load() {
@@ -224,8 +227,8 @@ func (r *slotRow) slotsOfWaiters(o occupancy) int64 {
 	return r.promisedSlots(o, queue.waiters[:position])
 }
 
-// untilWaitersReturn returns how long a waiter of the previous holder must still leave to the others, see
-// [Table.ExpectWaiters]. For any other waiter it returns 0 or less.
+// untilWaitersReturn returns how long a waiter from the previous holder must still wait, so that the other waiters can regain
+// their places, see [Table.ExpectWaiters]. For any other waiter it returns 0 or less.
 func (r *slotRow) untilWaitersReturn(w waiter) time.Duration {
 	movedAt := r.table.queues.movedAt.Load()
 	if movedAt == 0 || w.arrived >= movedAt || r.now < movedAt {
@@ -253,7 +256,7 @@ func (r *slotRow) leaveQueue() {
 func (t *Table) setQueue(fingerprint uint64, next queue) {
 	q := &t.queues
 	t.room.waiters.Add(int64(len(next.waiters) - len(q.byCount[fingerprint].waiters)))
-	if len(next.waiters) < cap(next.waiters)/4 { // a queue that was long once must not keep its memory
+	if len(next.waiters) < cap(next.waiters)/4 { // A queue that was long once must not keep its memory.
 		next.waiters = slices.Clone(next.waiters)
 	}
 	switch {
@@ -265,7 +268,7 @@ func (t *Table) setQueue(fingerprint uint64, next queue) {
 		q.byCount[fingerprint] = next
 	}
 	if len(q.byCount) == 0 {
-		q.byCount = nil // a map never shrinks
+		q.byCount = nil // A map never shrinks.
 	}
 	q.exist.Store(q.byCount != nil)
 }

@@ -211,7 +211,7 @@ func TestFloodedQueuesLeavePlacesForOthers(t *testing.T) {
 }
 
 func TestKeyWithoutCapacityGetsNoPlace(t *testing.T) {
-	q := newQueueTable(shard.NewRoom(5), 2, 10) // it has room for one slot
+	q := newQueueTable(shard.NewRoom(5), 2, 10) // it has capacity for one slot
 	expectSlot(t, "the first take", q.take(1), "allowed")
 	expectSlot(t, "a take without room", q.take(2), "allowed")
 	expectSlot(t, "a first ask", q.apply(leaky.Take, 3, leaky.Queuing{Length: 10}), "refused")

@@ -31,7 +31,7 @@ func race(f func(worker int)) {
 // longWindow returns a rule whose counts do not drain during a test.
 func longWindow(t testing.TB, limit int64) leaky.Rule { return rule(t, limit, 24*time.Hour) }
 
-// All workers insert the same keys in the same order, so they compete for each slot.
+// All workers insert the same keys in the same order, so they compete for each entry.
 func TestRaceToClaimOneSlot(t *testing.T) {
 	for name, fingerprint := range families() {
 		t.Run(name, func(t *testing.T) {
@@ -237,7 +237,7 @@ func TestRaceOfRangeWithGrowth(t *testing.T) {
 	})
 }
 
-// The workers never exceed the capacity. A worker that loses a race for a slot must release
+// The workers never exceed the capacity. A worker that loses a race for an entry must release
 // the room that it has reserved.
 func TestRaceForCapacity(t *testing.T) {
 	room := shard.NewRoom(1000)
@@ -264,8 +264,8 @@ func TestRaceForCapacity(t *testing.T) {
 	if invented.Load() > 500 {
 		t.Errorf("%d without account, want 500 at most", invented.Load())
 	}
-	// A worker that loses a race holds room for an instant, so a few takes may have been
-	// turned away too early. Fill that room now.
+	// A worker that loses a race holds capacity for an instant, so a few takes may have been
+	// turned away too early. Fill that capacity now.
 	for key := uint64(10_000); key < 12_000; key += 2 {
 		tables[0].Take(&leaky.Check{Fingerprint: key, Rule: r, Cost: 1}, t0)
 	}

@@ -8,11 +8,13 @@ import (
 	"weir/leaky"
 )
 
-// This file ends the counts of one-second periods. A tally expires at a whole minute, so they would take room for up to two minutes.
+// This file empties the counts of one-second periods early. A tally expires at a whole minute, so they would otherwise use
+// capacity for up to two minutes.
 //
 // Only the table that has begun such a count knows its end. It empties the count when it begins a later one, and reports that
-// like any change, so that the replica follows. A sweep empties it without a report: the replica of a table that has fallen idle
-// keeps the counts of its last three seconds until they expire. So does a table that has got them by a hand-over or from a snapshot.
+// like any change, so that the replica follows. A sweep also empties it, but reports nothing. So the replica of a table that has
+// fallen idle keeps the counts of its last three seconds until they expire. So does a table that has got them by a hand-over or
+// from a snapshot.
 
 // secondGrace is how long such a count outlives its second, for nodes whose wall clocks are behind.
 const secondGrace = int64(2 * time.Second)
@@ -34,7 +36,7 @@ type secondCounts struct {
 	list []secondCount
 }
 
-// isOfASecond reports whether the check counts in a period of one second, and nobody reads the count afterwards.
+// isOfASecond reports whether the check counts in a period of one second whose count is not needed after its end.
 func isOfASecond(c *leaky.Check) bool {
 	return c.Zoned.Fingerprint != 0 && c.Rule.Window() == time.Second
 }
@@ -59,7 +61,8 @@ func (t *Table) beginSecond(begun secondCount, now int64, changed changeFunc) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for ; len(s.list) > 0 && s.list[0].due <= now; s.list = s.list[1:] {
-		if ended := s.list[0]; ended.fingerprint != begun.fingerprint { // a clock that is far behind can begin it again
+		// A node whose clock is far behind can begin an ended count again, which must then stay.
+		if ended := s.list[0]; ended.fingerprint != begun.fingerprint {
 			t.emptySecond(ended, now)
 			changed(ended.fingerprint)
 		}
@@ -83,6 +86,7 @@ func (t *Table) sweepSeconds(now int64) {
 	}
 }
 
+// emptySecond empties an ended count, unless an edit of the calendar has prolonged its period.
 func (t *Table) emptySecond(ended secondCount, now int64) {
 	if word := t.Get(ended.fingerprint); word != 0 && leaky.TallyExpiry(word) <= ended.expiry {
 		t.Set(ended.fingerprint, 0, now)

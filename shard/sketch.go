@@ -8,22 +8,25 @@ import (
 	"weir/shard/internal/sketch"
 )
 
-// This file says which sheets of the sketch a check uses, and lets the owner of the tables keep them.
+// This file maps checks to the grids of the sketch. It also has the methods by which the owner of the tables sweeps and saves the
+// sketch.
 
-// SketchBytes is the most memory that the sketch takes for each count of the capacity: 16 bytes for its sheets, and
+// SketchBytes is the most memory that the sketch takes for each count of the capacity: 16 bytes for its grids, and
 // 2 for its credits.
 const SketchBytes = 18
 
-// minSketchCounts is the capacity whose sketch all smaller rooms get, too.
+// minSketchCounts is the least capacity for which a sketch is sized. Smaller rooms get a sketch of that size, too.
 const minSketchCounts = 1 << 16
 
-// Class is what the sketch needs to know about the rule of a count. The zero Class gets no estimate.
+// Class is what the sketch needs to know about the rule of a count. The zero Class gets no approximate count.
 type Class = sketch.Class
 
 // UnknownRule is the class of a dropped count of one unit whose rule is unknown, as after a restart.
 var UnknownRule = sketch.NewClass(sketch.Group{Family: 0xff}, 1, 1)
 
-// sharedClass returns the class whose units count for the check beside those of its own, or the zero Class, which has no sheets.
+// sharedClass returns a second class whose units also count for the check. A cooldown must see the waits that a CooldownStart has
+// begun, and an invented counter the units that were dropped under an unknown rule. For other checks it returns the zero Class,
+// which has no grids.
 func sharedClass(c *leaky.Check) Class {
 	switch {
 	case c.Rule.Kind() == leaky.Cooldown:
@@ -34,14 +37,15 @@ func sharedClass(c *leaky.Check) Class {
 	return Class{}
 }
 
-// familyOf keeps kinds apart, and accounts from keys that callers can invent. Files hold the result.
+// familyOf returns the sketch's family for a count. Each kind has one for accounts and one for invented keys, so that a flood of
+// either leaves the other alone. Files hold the result.
 func familyOf(kind leaky.Kind, fingerprint uint64) uint8 {
 	return uint8(kind)<<1 | uint8(fingerprint&1)
 }
 
 func groupOf(c *leaky.Check) sketch.Group {
 	window := c.Rule.Window()
-	if c.Rule.Kind() == leaky.CooldownStart { // a cooldown with any window may ask for the wait
+	if c.Rule.Kind() == leaky.CooldownStart { // A cooldown with any window may ask for this wait.
 		window = 0
 	}
 	return sketch.GroupOf(familyOf(c.Rule.Kind(), c.Fingerprint), window)
@@ -56,10 +60,10 @@ func classOf(c *leaky.Check) Class {
 	return class
 }
 
-// approximates reports whether the check counts by an estimate if it has no room.
+// approximates reports whether the check gets an approximate count if it finds no capacity.
 func (r *Room) approximates(c *leaky.Check) bool { return r.OnFull() == Approximate && !c.Billed }
 
-// hasGrids reports whether an action on the check's count concerns any sheet.
+// hasGrids reports whether an action on the check's count concerns any grid.
 func (r *Room) hasGrids(action leaky.Action, c *leaky.Check) bool {
 	if r.sketch.Has(groupOf(c)) || r.sketch.Has(sharedClass(c).Group) {
 		return true
@@ -72,8 +76,8 @@ func (r *Room) hasGrids(action leaky.Action, c *leaky.Check) bool {
 	return false
 }
 
-// otherWindows yields the further classes in which a refund or a reset must look for the check's units. If the key of a count
-// has no window, those actions need not know the window under which the units were taken.
+// otherWindows yields the further classes in which a refund or a reset must look for the check's units. They exist only for kinds
+// whose keys have no window, because these actions then need not bring the window under which the units were taken.
 func (r *Room) otherWindows(c *leaky.Check) iter.Seq[Class] {
 	if !c.Rule.Traits().RunsOn {
 		return func(func(Class) bool) {}
@@ -89,15 +93,16 @@ func (r *Room) ClassOf(c *leaky.Check) Class {
 	return classOf(c)
 }
 
-// KeepInSketch adds the units of a count that is one tally to the sketch, before the caller drops it and its inherited units.
-// The units should leave out the estimate that the count began with, unless a refund or a reset has lowered that since. No
-// decision may run at the same time. KeepInSketch reports false if the units would be lost, although they have a right to an
-// estimate.
+// KeepInSketch adds the units of a count that is one tally to the sketch, so that dropping the count does not lift its limit.
+// Call it before dropping the count and its inherited units. units should leave out the approximate units that the count began
+// with, unless a refund or a reset has lowered those since. No decision may run at the same time. KeepInSketch reports false if
+// the count should be approximated, but the sketch cannot keep its units.
 func (t *Table) KeepInSketch(class Class, fingerprint uint64, units, now int64) bool {
 	if class == (Class{}) || t.room.OnFull() != Approximate {
 		return true
 	}
-	if class == UnknownRule { // its cells cannot count as far as the unknown limit, so each key gets only one unit there
+	// The cells of this class cannot count up to the unknown limit, so each key gets only one unit there.
+	if class == UnknownRule {
 		if earlier, _ := t.room.sketch.Count(class, fingerprint, now, 0); earlier > 0 {
 			return false
 		}
@@ -106,10 +111,11 @@ func (t *Table) KeepInSketch(class Class, fingerprint uint64, units, now int64) 
 	return t.room.sketch.Add(class, fingerprint, min(units, leaky.TallyUnits(w)), now, max(leaky.TallyExpiry(w)-now, 0))
 }
 
-// SketchErrors says for what share of new keys the estimates are far too high, and how many refunds they have forgotten.
+// SketchErrors says for what fraction of new keys the approximate counts are far too high, and how many refunds the sketch has
+// forgotten.
 type SketchErrors = sketch.Errors
 
-// SketchErrors returns about how wrong the estimates are, under the rules where they are worst.
+// SketchErrors measures the errors of the approximate counts, under the rules where they are worst.
 func (r *Room) SketchErrors(now int64) SketchErrors {
 	wrong := r.sketch.Errors(now)
 	if r.overflowSlots.Load() >= r.maxOverflowSlots() {
@@ -119,19 +125,19 @@ func (r *Room) SketchErrors(now int64) SketchErrors {
 	return wrong
 }
 
-// Sketch is the sketch of a room, as the owner of the tables sees it.
+// Sketch holds the approximate counts of a room. The owner of the tables uses it to sweep, save and load them.
 type Sketch struct{ sketch *sketch.Sketch }
 
 // Sketch returns the room's sketch.
 func (r *Room) Sketch() Sketch { return Sketch{&r.sketch} }
 
-// Bytes returns the memory that the sketch takes. It is 0 if there are no estimates.
+// Bytes returns the memory that the sketch takes. It is 0 if there are no approximate counts.
 func (s Sketch) Bytes() int64 { return s.sketch.Bytes() }
 
-// Sweep frees the sheets whose units have all had their life.
+// Sweep frees the grids whose units have all expired.
 func (s Sketch) Sweep(now int64) { s.sketch.Sweep(now) }
 
-// Purge forgets the estimates whose windows or lives last about a day or more.
+// Purge forgets the approximate counts whose windows or lives last about a day or more.
 func (s Sketch) Purge() { s.sketch.Forget(longWindow) }
 
 // TakeChanged reports whether the sketch has counted or given back units since the last call.

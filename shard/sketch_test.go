@@ -30,7 +30,7 @@ func TestFamiliesAreThoseOfFiles(t *testing.T) {
 	equal(t, "dropped counts of unknown rules", [2]uint8{UnknownRule.Family, UnknownRule.Octave}, [2]uint8{0xff, 0})
 }
 
-// floodedRoom is a full node whose estimates have their usual share of the memory. Half of its capacity is what fills it.
+// floodedRoom is a full node whose approximate counts have their usual share of the memory. Half of its capacity is what fills it.
 type floodedRoom struct {
 	*Table
 	now int64
@@ -56,7 +56,7 @@ func (r *floodedRoom) refusedOf(visitors, tries int, kind leaky.Kind, window tim
 	return refused
 }
 
-// The flood is four times what fills the node, and the table has room for none of it. About one first try in a million is refused.
+// The flood is four times what fills the node, and the table has capacity for none of it. About one first try in a million is refused.
 func TestQuietLimitsLeaveTheApproximateCountsToAFloodedOne(t *testing.T) {
 	const steps = 20
 	r, refused := newFloodedRoom(), 0

@@ -5,34 +5,34 @@ import (
 	"sync"
 )
 
-// Every action on a count of slots surveys the first word of each seat in its row, see slots.go. Those words are
+// Every action on a count of slots surveys the first word of each slot in its row, see slots.go. Those words are
 // scattered over the table, so each costs a probe and often a cache miss. For a long row, the table therefore keeps them
 // side by side as well. That cache is neither copied nor saved, and a survey refills it from the table.
 //
-// An action on a row updates the cache along with the table. Any other write may concern a seat, because a fingerprint does
+// An action on a row updates the cache along with the table. Any other write may concern a slot, because a fingerprint does
 // not show its row. So [Table.Merge], [Table.Set] and [Table.Clear] drop the whole cache. [Table.Sweep] does so too, which
 // frees the memory of rows that are no longer used.
 
 // shortRow is the greatest length of a row that gets no cache.
 const shortRow = 32
 
-// slotCache has the first words of the seats of a table's long rows.
+// slotCache has the first words of the slots of a table's long rows.
 type slotCache struct {
 	mu sync.Mutex
-	// byCount has the words by the fingerprint of their count, from seat 0 on. The mutex protects only the map, because
+	// byCount has the words by the fingerprint of their count, from slot 0 on. The mutex protects only the map, because
 	// actions on one count never overlap.
 	byCount map[uint64][]int64
 }
 
-// dropSlotCache discards the cached seats of all rows. It must be called after a write, not before it. A concurrent survey
-// that has read the old word then has it only in the dropped cache.
+// dropSlotCache discards the cached slots of all rows. It must be called after a write, not before it. Then a concurrent survey
+// that has read the old word leaves it only in the dropped cache.
 func (t *Table) dropSlotCache() {
 	if t.cachedSlots.Load() != nil { // Concurrent calls would otherwise all write to one cache line.
 		t.cachedSlots.Store(nil)
 	}
 }
 
-// loadCachedSlots sets the row's field cached. If the row is long, the cache then has at least that many seats.
+// loadCachedSlots sets the row's field cached. If the row is long, the cache then has at least that many slots.
 func (r *slotRow) loadCachedSlots(length int64) {
 	isLong := length > shortRow
 	cache := r.table.cachedSlots.Load()
@@ -68,7 +68,7 @@ func (r *slotRow) verifyCachedSlots() {
 	}
 }
 
-// setFirstWord stores the first word of a seat, in the table and in the cache.
+// setFirstWord stores the first word of a slot, in the table and in the cache.
 func (r *slotRow) setFirstWord(slot, word int64, changed changeFunc) {
 	r.set(firstWord(slot), word, changed)
 	if slot < int64(len(r.cached)) {

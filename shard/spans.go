@@ -59,7 +59,7 @@ func (s *span) take(counts []int64, changed changeFunc) leaky.Result {
 	}
 	if s.lacksCapacity(counts) {
 		_, taken := c.Rule.Take(0, s.now, c.Cost)
-		taken.Remaining = res.Remaining - c.Cost // earlier cells may have units
+		taken.Remaining = res.Remaining - c.Cost // Earlier cells may have units.
 		return s.table.room.turnAway(taken, res)
 	}
 	s.spend(counts, changed)
@@ -71,7 +71,7 @@ func (s *span) result(counts []int64, cost int64) leaky.Result {
 	res := s.check.Rule.Peek(0, s.now, cost)
 	for age, n := range counts {
 		if n > 0 && res.Remaining == s.check.Rule.Limit() {
-			res.ResetAfter = s.wait(age, n) // of the latest units
+			res.ResetAfter = s.wait(age, n) // The count is empty when its newest units return.
 		}
 		res.Remaining -= n
 	}
@@ -92,8 +92,8 @@ func (s *span) wait(age int, count int64) time.Duration {
 	return time.Duration(s.returns(int64(age), count) - s.now)
 }
 
-// lacksCapacity reports whether the check needs a new cell, and gets none. A count with units gets further cells beyond its
-// share, but not beyond the capacity if callers can invent its key.
+// lacksCapacity reports whether the check needs a new cell, and finds no capacity for it. A count with units gets further cells
+// beyond its share, but not beyond the whole capacity if its key is invented.
 func (s *span) lacksCapacity(counts []int64) bool {
 	c, room := s.check, s.table.room
 	if counts[0] > 0 || c.Cost <= 0 || c.PeekOnly {
@@ -121,7 +121,8 @@ func (s *span) spend(counts []int64, changed changeFunc) {
 	s.setCell(0, counts[0], s.now+s.length(), changed)
 }
 
-// refund takes units from the latest cells. An empty count of [leaky.Fixed] begins with its next request.
+// refund removes units from the newest cells first. If that empties a count of [leaky.Fixed], its next request begins a new
+// window.
 func (s *span) refund(counts []int64, units int64, changed changeFunc) {
 	for age, n := range counts {
 		back := min(n, units)

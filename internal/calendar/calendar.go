@@ -3,8 +3,9 @@
 // A day begins at the first instant that has its date. So it may have 23 or 25 hours, and begin at
 // 01:00 where clocks skip midnight.
 //
-// Operators can edit the calendar of a bucket while a period runs. A [History] records such edits, its
-// [Timeline] names the periods, and nodes agree on histories by exchanging a [Book].
+// Operators can edit the calendar of a bucket while a period runs. A [History] lists such edits, and nodes agree on histories by
+// exchanging a [Book]. A [Timeline] gives each period its label: the instant that identifies the period's counters, and that no
+// edit changes.
 package calendar
 
 import "time"

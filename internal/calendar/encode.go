@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// encodedEntry is a record in snapshots and in messages to other nodes. Readers ignore unknown members.
+// encodedEntry is an [Entry] in snapshots and in messages to other nodes. Readers ignore unknown fields.
 type encodedEntry struct {
 	Bucket  string          `json:"bucket"`
 	Own     string          `json:"own,omitempty"`
@@ -36,12 +36,12 @@ func (b Book) Encode() string {
 	slices.SortFunc(entries, func(a, b encodedEntry) int {
 		return cmp.Or(cmp.Compare(a.Bucket, b.Bucket), cmp.Compare(a.key.Length, b.key.Length))
 	})
-	text, _ := json.Marshal(entries) // these types cannot fail
+	text, _ := json.Marshal(entries) // Marshal cannot fail for these types.
 	return string(text)
 }
 
-// DecodeBook reads the result of [Book.Encode]. It leaves out invalid records, such as those with a zone
-// that this machine does not know.
+// DecodeBook reads the result of [Book.Encode]. It leaves out invalid entries, such as those with a zone that this machine does
+// not know.
 func DecodeBook(text string) (Book, error) {
 	var entries []encodedEntry
 	if err := json.Unmarshal([]byte(text), &entries); err != nil {
@@ -80,7 +80,7 @@ func (p Period) text() string {
 	return strings.TrimSpace(p.String() + " " + p.Zone() + " " + p.Starts())
 }
 
-// parseText returns the zero period if the text is invalid.
+// parseText reads the result of [Period.text]. It returns the zero period if the text is invalid.
 func parseText(text string) Period {
 	period, rest, _ := strings.Cut(text, " ")
 	zone, starts, _ := strings.Cut(rest, " ")

@@ -33,7 +33,7 @@ func (h History) Finder(own Period) *Finder {
 	return f
 }
 
-// Period returns the name and the end of the period that contains an instant. The billing day is 1 to 31, or 0 for none.
+// Period returns the label and the end of the period that contains an instant. The billing day is 1 to 31, or 0 for none.
 func (f *Finder) Period(at time.Time, billingDay int) (label, end time.Time) {
 	if f.timeline != nil {
 		return f.timeline.Period(at, billingDay)
@@ -50,7 +50,7 @@ func (f *Finder) Period(at time.Time, billingDay int) (label, end time.Time) {
 // Edited reports whether the bucket counts by another calendar than its own, or has done so.
 func (f *Finder) Edited() bool { return f.timeline != nil }
 
-// NearEdit reports whether a name is within a distance of that of a period which was running during an edit.
+// NearEdit reports whether a label lies within that distance of the label of a period that was running during an edit.
 func (f *Finder) NearEdit(label time.Time, within time.Duration) bool {
 	if f.timeline == nil {
 		return false
@@ -60,8 +60,8 @@ func (f *Finder) NearEdit(label time.Time, within time.Duration) bool {
 	return i < len(edited) && !edited[i].After(label.Add(within))
 }
 
-// PeriodIn is [Finder.Period] for a customer with a zone of its own, which edits of the bucket do not concern.
-// An empty or unknown zone is none.
+// PeriodIn is [Finder.Period] for a customer with a zone of its own, to whom edits of the bucket's calendar do not apply. With an
+// empty zone, it equals Period. For an unknown zone, it uses the zone of the bucket's own calendar.
 func (f *Finder) PeriodIn(at time.Time, billingDay int, zone string) (label, end time.Time) {
 	if zone == "" {
 		return f.Period(at, billingDay)
@@ -74,7 +74,8 @@ func (f *Finder) PeriodIn(at time.Time, billingDay int, zone string) (label, end
 	return end, end
 }
 
-// LongestShift is at least an hour more than a change of clocks makes a period longer than its nominal length.
+// LongestShift bounds by how much a change of clocks can make a period exceed its nominal length, with a margin of at least an
+// hour.
 const LongestShift = 3 * time.Hour
 
 // Start returns the start of the period of [Finder.PeriodIn].
@@ -91,8 +92,9 @@ func (f *Finder) Start(at time.Time, billingDay int, zone string) time.Time {
 	return last.end
 }
 
+// findStart walks from a much earlier instant through the ends of periods, up to the period that contains at.
 func (f *Finder) findStart(at time.Time, billingDay int, zone string) time.Time {
-	start := at.Add(-2*f.own.length - min(f.own.length, LongestShift)) // an edit can nearly double a period
+	start := at.Add(-2*f.own.length - min(f.own.length, LongestShift)) // An edit can nearly double a period.
 	for {
 		_, end := f.PeriodIn(start, billingDay, zone)
 		if end.After(at) {

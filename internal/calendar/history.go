@@ -16,7 +16,7 @@ type History []Change
 
 // Change says that a calendar applies from an instant on.
 type Change struct {
-	Since  int64 // Unix nanoseconds
+	Since  int64 // Since is in Unix nanoseconds.
 	Period Period
 }
 
@@ -35,8 +35,8 @@ func (h History) has(p Period) bool {
 	return slices.ContainsFunc(h, func(c Change) bool { return c.Period == p })
 }
 
-// with returns the history in which p applies from now on. The change is the last one, even if
-// the clock is behind that of an earlier one.
+// with returns the history in which p applies from now on. The new change is always the last one, even if now is before an
+// earlier change.
 func (h History) with(p Period, now time.Time) History {
 	return h.merge(History{{max(now.UnixNano(), h.Last().Since+1), p}})
 }
@@ -49,8 +49,8 @@ func (h History) until(t time.Time) History {
 	return h
 }
 
-// merge returns the changes of both histories, whichever is the receiver. If two nodes have made the
-// same edit, the earlier instant counts.
+// merge returns the changes of both histories, and is commutative. If two nodes have made the same edit, the earlier instant
+// counts.
 func (h History) merge(other History) History {
 	if slices.Equal(h, other) {
 		return h
@@ -70,8 +70,8 @@ func (h History) compact() History {
 	return slices.CompactFunc(h, func(a, b Change) bool { return a.Period == b.Period })
 }
 
-// shorten removes the oldest change on which no running period depends. So a period keeps its name
-// even if it is edited more often than a history can record.
+// shorten removes the oldest change on which no running period depends. So a period keeps its label even if it is edited more
+// often than a history can hold.
 func (h History) shorten() History {
 	timeline, last := h.Timeline(), time.Unix(0, h.Last().Since)
 	for i := range len(h) - 1 {

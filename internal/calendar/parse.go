@@ -12,7 +12,7 @@ import (
 
 // Error says which part of a period's description is wrong.
 type Error struct {
-	Field string // period, zone or starts
+	Field string // Field is period, zone or starts.
 	Text  string
 }
 
@@ -108,9 +108,10 @@ func parseDuration(text string) (length time.Duration, err error) {
 }
 
 var (
-	// zoneName excludes other paths to a zone's file, which would fill the cache.
+	// zoneName matches the usual spelling of a zone. It excludes other paths to the same file, which would fill the cache zones.
 	zoneName = regexp.MustCompile(`^[A-Z][\w+-]{0,31}(/[A-Z][\w+-]{0,31}){0,2}$`)
-	zones    sync.Map // *time.Location by name
+	// zones caches each *time.Location by its name.
+	zones sync.Map
 )
 
 func isUTC(zone string) bool { return zone == "" || strings.EqualFold(zone, "UTC") }
@@ -122,7 +123,7 @@ func loadZone(name string) (*time.Location, error) {
 	if zone, ok := zones.Load(name); ok {
 		return zone.(*time.Location), nil
 	}
-	if name != "Local" && zoneName.MatchString(name) { // Local differs between nodes
+	if name != "Local" && zoneName.MatchString(name) { // Local differs between nodes.
 		name := strings.Clone(name)
 		if loaded, err := time.LoadLocation(name); err == nil {
 			zone, _ := zones.LoadOrStore(name, loaded)

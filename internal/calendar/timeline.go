@@ -5,12 +5,12 @@ import (
 	"time"
 )
 
-// Timeline names the periods of a bucket whose calendar was edited. A period is counted under its name,
-// which is usually its end. An edit gives the running period the end that the new calendar has for the
-// instant of the edit, and leaves its name alone. So no count ever moves.
+// Timeline labels the periods of a bucket whose calendar was edited. A period is counted under its label, which is usually its
+// end. An edit gives the running period the end that the new calendar has for the instant of the edit, and leaves its label
+// alone. So no count ever moves.
 type Timeline struct {
 	byDay  [32][]era   // byDay has the eras of each billing day, the earliest first. Day 0 stands for none.
-	edited []time.Time // edited has the sorted names of the periods that were running during edits.
+	edited []time.Time // edited has the sorted labels of the periods that were running during edits.
 }
 
 // era is the time from one change of a [History] to the next.
@@ -40,8 +40,7 @@ func (h History) Timeline() *Timeline {
 	return t
 }
 
-// Period returns the name and the end of the period that contains an instant. The billing day is 1 to 31,
-// or 0 for none.
+// Period returns the label and the end of the period that contains an instant. The billing day is 1 to 31, or 0 for none.
 func (t *Timeline) Period(at time.Time, billingDay int) (label, end time.Time) {
 	eras := t.byDay[billingDay]
 	n := len(eras)
@@ -55,15 +54,15 @@ func (t *Timeline) Period(at time.Time, billingDay int) (label, end time.Time) {
 	return label, end
 }
 
-// locate returns the name and the end of the period of an instant in the last era.
+// locate returns the label and the end of the period that contains an instant of the last era.
 func locate(eras []era, at time.Time) (label, end time.Time) {
 	last := &eras[len(eras)-1]
 	if at.Before(last.end) {
 		return last.label, last.end
 	}
 	end = last.period.End(at)
-	// A period that was cut short may have this end as its name, and its counters may still exist.
-	// No calendar that can be edited ends a period a few seconds after another one.
+	// A period that an edit has cut short may have this end as its label, and its counters may still exist. The new period then
+	// gets the next free second. That is safe, because no calendar that can be edited has ends a few seconds apart.
 	label = end
 	for slices.ContainsFunc(eras, func(e era) bool { return e.label.Equal(label) }) {
 		label = label.Add(time.Second)
@@ -71,7 +70,8 @@ func locate(eras []era, at time.Time) (label, end time.Time) {
 	return label, end
 }
 
-// agrees reports whether both timelines name the periods of an instant alike, and also the next ones.
+// agrees reports whether both timelines give the same label to the period of an instant, and to the next one, for every billing
+// day.
 func (t *Timeline) agrees(other *Timeline, at time.Time) bool {
 	for day := range t.byDay {
 		at := at

@@ -161,7 +161,7 @@ func TestCreditEndsWithItsGrid(t *testing.T) {
 		"forget": func(s *Sketch) { s.Forget(time.Hour) },
 	} {
 		s, class := sized(1<<20), hourly(5)
-		s.Add(NewClass(GroupOf(2, time.Minute), 5, 5), 2, 1, start+hour, int64(time.Minute)) // its sheet keeps the credits in memory
+		s.Add(NewClass(GroupOf(2, time.Minute), 5, 5), 2, 1, start+hour, int64(time.Minute)) // its grid keeps the credits in memory
 		s.Add(class, 1, 4, start, hour)
 		s.Refund(class, 1, 4, start)
 		drop(s)

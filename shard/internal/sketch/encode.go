@@ -7,10 +7,10 @@ import (
 	"slices"
 )
 
-// gridHeader is the encoded form of the fields of a [sheet]. Words is the number of words that follow it.
+// gridHeader is the encoded form of the fields of a [grid]. Words is the number of words that follow it.
 //
-// The encoded sheets follow each other up to the end of the data. Each is its head, and then its words. All integers are
-// big-endian. A supplement may come before them, see supplement.go.
+// The encoded grids follow each other up to the end of the data. Each is its header, and then its words. All integers are
+// big-endian. A supplement with the credits may come before them (supplement.go).
 type gridHeader struct {
 	Group  Group
 	Bits   uint8
@@ -24,14 +24,14 @@ type gridHeader struct {
 
 const (
 	chunkWords = 4096
-	// maxBits bounds the bits of a decoded sheet. No limit with its debt has more, and the sum of all parts of all sheets does
-	// not overflow.
+	// maxBits bounds the bits of a decoded grid. No limit with its debt needs more, and with this bound the sum of all parts of
+	// all grids cannot overflow.
 	maxBits = 49
 )
 
 var errMalformed = errors.New("malformed sheet")
 
-// TakeChanged reports whether a sheet has counted or given back units since the last call.
+// TakeChanged reports whether a grid has counted or given back units since the last call.
 func (s *Sketch) TakeChanged() (changed bool) {
 	for _, g := range s.all() {
 		changed = g.changed.Swap(false) || changed
@@ -39,7 +39,7 @@ func (s *Sketch) TakeChanged() (changed bool) {
 	return changed
 }
 
-// Encode writes the sheets and their credits. It may miss concurrent changes, but no unit that was counted before the call.
+// Encode writes the grids and their credits. It may miss concurrent changes, but no unit that was counted before the call.
 func (s *Sketch) Encode(w io.Writer) error {
 	grids := s.all()
 	// The credits are read before the cells. A later credit could be for units that the saved cells lack.
@@ -65,7 +65,7 @@ func (s *Sketch) Encode(w io.Writer) error {
 	return nil
 }
 
-// Decode replaces the sheets by those that Encode has written, in so many bytes. It adds shift to their instants. After an
+// Decode replaces the grids by those that Encode has written, which take size bytes. It adds shift to their instants. After an
 // error it has changed nothing.
 func (s *Sketch) Decode(r io.Reader, size, shift int64) error {
 	rest := &io.LimitedReader{R: r, N: size}

@@ -113,7 +113,7 @@ func TestFileWithoutSupplementIsOnlyStricter(t *testing.T) {
 	}
 }
 
-// A release without credits takes the supplement for a sheet, and ignores whatever follows the most sheets that it can have.
+// A release without credits takes the supplement for a grid, and ignores whatever follows the most grids that it can have.
 func TestSupplementNeverDisplacesAGrid(t *testing.T) {
 	s := sized(0)
 	for n := range maxGrids {
@@ -140,7 +140,7 @@ func TestMalformedSupplementLoadsNothing(t *testing.T) {
 	equal(t, "idle", s.Idle(), true)
 }
 
-// The sheet of that release is full at a limit of 7, so it could not tell a key's seventh unit from a clipped count.
+// The grid of that release is full at a limit of 7, so it could not tell a key's seventh unit from a clipped count.
 func TestNewUnitsBesideAFileWithoutSupplementAreRefunded(t *testing.T) {
 	s, class := decoded(t, fromHex(t, savedGrid)), hourly(7)
 	for range 9 {

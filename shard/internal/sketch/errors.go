@@ -1,10 +1,11 @@
 package sketch
 
-// Errors says where the sketch counts far too much. Each share is that of the class where it is highest.
+// Errors says how often the sketch counts far too much. Each fraction is the highest of any class.
 type Errors struct {
-	// Inflated is the share of unused keys that seem to have spent at least a third of their limit. It rises well before Exhausted.
+	// Inflated is the fraction of unused keys that seem to have spent at least a third of their limit. It rises well before
+	// Exhausted.
 	Inflated float64
-	// Exhausted is the share of unused keys that seem to have spent their whole limit.
+	// Exhausted is the fraction of unused keys that seem to have spent their whole limit.
 	Exhausted float64
 	// ForgottenRefunds is the number of displaced credits whose units still count.
 	ForgottenRefunds int64
@@ -29,7 +30,8 @@ func (s *Sketch) Errors(now int64) (worst Errors) {
 	return worst
 }
 
-// errorsOf tries the lowest keys. Real keys are hashes, so none of these is in use.
+// errorsOf measures the errors of one class, with the lowest keys as its sample. Real keys are hashes, so none of these is in
+// use.
 func (s *Sketch) errorsOf(class Class, now int64) Errors {
 	const sample = 2000
 	var inflated, exhausted float64

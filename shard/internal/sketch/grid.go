@@ -19,42 +19,45 @@ const (
 	odd = 0x9E3779B97F4A7C15
 )
 
-// grid has the units of a group that return at one instant, under limits with the same number of bits.
+// grid is one count-min sketch. It counts the units of a group that return at one instant, under limits with the same number of
+// bits.
 type grid struct {
 	group Group
 	// bits is the number of bits of the highest count that fits into one part.
 	bits uint8
 	// width is the number of bits that a cell takes: bits, rounded up to a power of two.
 	width uint8
-	// step is the time between the ends of two such sheets, in nanoseconds. until was a multiple of it when the sheet was opened.
+	// step is the time between the ends of two consecutive grids, in nanoseconds. until was a multiple of it when the grid was
+	// opened.
 	step int64
-	// until is the instant at which all units of the sheet return, on the clock of the callers.
+	// until is the instant at which all units of the grid return, on the clock of the callers.
 	until int64
-	// salt is a random part of each hash, so that nobody can choose keys that share the cells of another key.
+	// salt is a random part of each hash, so that an attacker cannot choose keys that share the cells of another key.
 	salt uint64
 
-	// limit is the lowest limit under which the sheet has counted.
+	// limit is the lowest limit under which the grid has counted.
 	limit atomic.Uint32
-	// neededUntil is the instant at which the life of the last unit ends, so that a sweep may free the sheet. It is before until.
+	// neededUntil is the instant at which the life of the last unit ends, so that a sweep may free the grid. It is before until.
 	neededUntil atomic.Int64
-	// changed says that the sheet has counted or given back units since the last call of [Sketch.TakeChanged].
+	// changed says that the grid has counted or given back units since the last call of [Sketch.TakeChanged].
 	changed atomic.Bool
 	// words holds the cells, side by side.
 	words []atomic.Uint64
 
-	// credits has the units that keys have given back. All sheets of a sketch share it.
+	// credits has the units that keys have given back. All grids of a sketch share it.
 	credits *creditTable
-	// displacedCredits is the number of this sheet's credits that others have displaced.
+	// displacedCredits is the number of this grid's credits that others have displaced.
 	displacedCredits atomic.Uint64
 
-	// hasSpilled says that some count has exceeded its first part. Until then, the further parts could only add false units.
+	// hasSpilled says that some count has exceeded its first part. Until then, reads skip the further parts, which could only add
+	// false units.
 	hasSpilled atomic.Bool
-	// isLegacy says that the sheet comes from a file without a supplement, whose writer has clipped each count to one part.
+	// isLegacy says that the grid comes from a file without a supplement, whose writer has clipped each count to one part.
 	isLegacy bool
 
-	// isSmall says that a further sheet follows once this one is spent, see growth.go.
+	// isSmall says that a larger grid follows once this one is saturated (growth.go).
 	isSmall bool
-	// usedCells is the number of cells above 0, and sumOfCells is their sum. Both stay 0 unless the sheet is small.
+	// usedCells is the number of cells above 0, and sumOfCells is their sum. Both stay 0 unless the grid is small.
 	usedCells, sumOfCells atomic.Uint64
 }
 
@@ -65,7 +68,7 @@ func newGrid(class Class, step, until, words int64) *grid {
 	return g
 }
 
-// countsFor reports whether the sheet has units that count for a class, and that return after an instant.
+// countsFor reports whether the grid has units that count for a class, and that return after an instant.
 func (g *grid) countsFor(class Class, after int64) bool {
 	return g.until > after && g.bits <= class.bits
 }
@@ -81,7 +84,7 @@ func (g *grid) ceiling() uint64 {
 	return maxParts * g.most()
 }
 
-// mask has the bits of a cell.
+// mask returns the bit mask of one cell.
 func (g *grid) mask() uint64 { return 1<<g.width - 1 }
 
 // cell returns where the nth cell of a key is. Files hold the cells, so the function must not change.
@@ -151,12 +154,13 @@ func (g *grid) raise(key, n, count uint64) {
 }
 
 func (g *grid) noteChange() {
-	if !g.changed.Load() { // else concurrent calls would all write to one cache line
+	if !g.changed.Load() { // Without this test, concurrent calls would all write to one cache line.
 		g.changed.Store(true)
 	}
 }
 
-// noteUnits lowers the sheet's limit to that of new units, and keeps the sheet until the end of their life.
+// noteUnits accounts for new units that were counted under limit, and whose life lasts until end. It lowers the grid's limit and
+// raises its neededUntil as necessary.
 func (g *grid) noteUnits(limit uint32, end int64) {
 	for latest := g.neededUntil.Load(); end > latest; latest = g.neededUntil.Load() {
 		g.neededUntil.CompareAndSwap(latest, end)

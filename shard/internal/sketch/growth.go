@@ -2,25 +2,25 @@ package sketch
 
 import "slices"
 
-// Nobody knows beforehand which class a flood will use. So the units that return at one instant begin in a small sheet. Once
-// that is spent, a second one follows, which is eight times as large, and then a large one. That gets one part in n+3 of
-// the free memory, if n other large sheets exist. So sheets need no plan, and quiet classes leave the memory to a flooded one.
+// The sketch cannot know beforehand which class a flood will use. So the units that return at one instant begin in a small grid.
+// Once that is saturated, a second one follows, which is eight times as large, and then a large one. The large one gets 1/(n+3)
+// of the free memory, if n other large grids exist. So quiet classes leave the memory to a flooded one.
 
 const (
-	// smallGrids is how many small sheets come before a large one.
+	// smallGrids is how many small grids come before a large one.
 	smallGrids = 2
-	// minWords is the least size of a sheet, even if no memory is free.
+	// minWords is the least size of a grid, even if no memory is free.
 	minWords = 64
 
-	// wordTime bounds a sheet to a word for so many nanoseconds of its life. No flood is fast enough to need more, and
-	// short windows would otherwise keep the garbage collector busy.
+	// wordTime bounds the size of a grid to one word for each wordTime nanoseconds of its life. No flood is fast enough to need
+	// more, and short windows would otherwise keep the garbage collector busy.
 	wordTime = 16_000
 )
 
-// smallWords returns the size of a small sheet that follows so many others.
+// smallWords returns the size of a small grid, given the number of earlier grids for the same units.
 func (s *Sketch) smallWords(earlier int) int64 { return s.words / 512 << (3 * earlier) }
 
-// sizeOfNext returns the size of a new sheet for the units of a class that return at until, given all other sheets.
+// sizeOfNext returns the size of a new grid for the units of a class that return at until, given all other grids.
 func (s *Sketch) sizeOfNext(grids []*grid, class Class, until, now int64) (words int64, isSmall bool) {
 	var large int64
 	var earlier int
@@ -43,8 +43,9 @@ func (s *Sketch) sizeOfNext(grids []*grid, class Class, until, now int64) (words
 	return words, false
 }
 
-// isSaturated reports whether a sheet should get no further units. A foreign one could not refund them all. In a small one, unused keys
-// would soon seem used once a quarter of its cells are in use, or their mean is a fortieth of the limit.
+// isSaturated reports whether a grid should get no further units. A legacy grid never should, because it could not refund them
+// all. A small grid is saturated once a quarter of its cells are in use, or their mean is a fortieth of the limit. Unused keys
+// would then soon seem used.
 func (g *grid) isSaturated() bool {
 	if g.isLegacy {
 		return true
@@ -56,7 +57,7 @@ func (g *grid) isSaturated() bool {
 	return 4*float64(g.usedCells.Load()) >= cells || 40*float64(g.sumOfCells.Load()) >= cells*float64(g.limit.Load())
 }
 
-// noteRise notes that a cell of a small sheet has risen.
+// noteRise notes that a cell of a small grid has risen.
 func (g *grid) noteRise(from, to uint64) {
 	if !g.isSmall {
 		return
@@ -67,7 +68,7 @@ func (g *grid) noteRise(from, to uint64) {
 	g.sumOfCells.Add(to - from)
 }
 
-// resumeGrowth finds out from the size and the cells of a decoded sheet whether it is small, and how far it is spent.
+// resumeGrowth works out from the size and the cells of a decoded grid whether it is small, and how full it is.
 func (s *Sketch) resumeGrowth(g *grid) {
 	g.isSmall = int64(len(g.words)) <= s.smallWords(smallGrids-1)
 	if !g.isSmall {
@@ -82,7 +83,7 @@ func (s *Sketch) resumeGrowth(g *grid) {
 	}
 }
 
-// find returns a sheet that takes units with that life, or nil. It returns a spent one only if there is no other.
+// find returns a grid for units with that life, or nil. It returns a saturated grid only if there is no other.
 func (s *Sketch) find(class Class, now, life int64) (found *grid) {
 	for _, g := range s.load()[class.Group] {
 		late := g.until - (now + life)
@@ -97,7 +98,8 @@ func (s *Sketch) find(class Class, now, life int64) (found *grid) {
 	return found
 }
 
-// open returns a sheet that is not spent, and makes one if necessary. If there are too many sheets, it returns what find does.
+// open returns a grid that is not saturated, and makes one if necessary. If there are too many grids, it returns the result of
+// find.
 func (s *Sketch) open(class Class, now, life int64) *grid {
 	s.Sweep(now)
 	s.mu.Lock()
@@ -117,5 +119,5 @@ func (s *Sketch) open(class Class, now, life int64) *grid {
 	return g
 }
 
-// takesUnits reports whether the sheet exists, and is not spent.
+// takesUnits reports whether the grid exists, and is not saturated.
 func (g *grid) takesUnits() bool { return g != nil && !g.isSaturated() }

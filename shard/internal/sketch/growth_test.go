@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-const mebiWord = 9 << 20 // the size of a sketch whose sheets have 1<<20 words
+const mebiWord = 9 << 20 // the size of a sketch whose grids have 1<<20 words
 
-// sizesOf returns the words of a class's sheets, the oldest first.
+// sizesOf returns the words of a class's grids, the oldest first.
 func sizesOf(s *Sketch, class Class) string {
 	var sizes []int
 	for _, g := range slices.Backward(s.load()[class.Group]) {
@@ -53,7 +53,7 @@ func TestQuietClassesLeaveTheMemoryToAFlood(t *testing.T) {
 	equal(t, "the sheets of the flood", sizesOf(s, hourly(5)), "[2048 16384 335189]")
 }
 
-// Under a high limit, the mean of the cells stays low for long, but new keys would still lose some units in each sheet.
+// Under a high limit, the mean of the cells stays low for long, but new keys would still lose some units in each grid.
 func TestSmallGridsAddFewFalseUnits(t *testing.T) {
 	for _, limit := range []int64{1, 3, 5, 100, 100_000} {
 		s, class := sized(mebiWord), hourly(limit)

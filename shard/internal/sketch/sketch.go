@@ -1,11 +1,11 @@
 // Package sketch counts the units of any number of keys in fixed memory. It may count too many, but never too few.
 //
-// A sheet has the units of one [Group] that return at one instant. It is a count-min sketch with conservative update: a
-// key has three cells, which it shares with others. Its count is the least of them, and new units raise only the cells
-// that are below the new count. Nothing lowers a cell, so no flood erases a count. A sheet is dropped whole, so the units
-// of a long flood do not pile up either.
+// A sketch consists of grids. A grid has the units of one [Group] that return at one instant. It is a count-min sketch with
+// conservative update: a key has three cells, which it shares with others. Its count is the least of them, and new units raise
+// only the cells that are below the new count. Nothing lowers a cell, so no flood erases a count. A grid is dropped whole, so the
+// units of a long flood do not pile up either. The life of a unit is the time for which it must count.
 //
-// growth.go says how the sheets share the memory, and credits.go how a key gets units back.
+// growth.go says how the grids share the memory, and credits.go how a key gets units back.
 package sketch
 
 import (
@@ -23,12 +23,11 @@ import (
 const (
 	maxGrids = 1024
 
-	// creditDivisor is the part of the memory that belongs to the credits: one in so many.
+	// creditDivisor gives the credits their part of the memory, which is 1/creditDivisor.
 	creditDivisor = 9
 )
 
-// Group names the keys that share sheets. A flood in one group leaves the counts of the others alone. Files hold its
-// numbers.
+// Group identifies the keys that share grids. A flood in one group leaves the counts of the others alone. Files hold its numbers.
 type Group struct {
 	// Family is any number by which the caller keeps keys apart.
 	Family uint8
@@ -64,22 +63,22 @@ func (c Class) WithoutRefunds() Class {
 	return c
 }
 
-// Sketch holds the sheets of all groups. It is safe for concurrent use, and reading it takes no lock until a key has a
+// Sketch holds the grids of all groups. It is safe for concurrent use, and reading it takes no lock until a key has a
 // credit. Calls that change the same key must not overlap.
 type Sketch struct {
-	// words is about the most memory that all sheets take together, in 64-bit words.
+	// words is about the most memory that all grids take together, in 64-bit words.
 	words int64
 	// creditWords is the same bound for the credits.
 	creditWords int64
 
 	// mu serializes the changes of groups. Readers take no lock.
 	mu sync.Mutex
-	// groups is nil while there is no sheet.
+	// groups has all grids. It is nil while there is none.
 	groups atomic.Pointer[groups]
 }
 
-// groups has the sheets of each group, the latest first. Of those that end together, the newest is first. It never
-// changes once it is published.
+// groups has the grids of each group, sorted by their ends, the latest first. Among grids that end together, the newest is first.
+// The map never changes once it is published.
 type groups map[Group][]*grid
 
 // SetSize sets about how many bytes the sketch takes at most. It takes none while it is idle. Call it before any other method.
@@ -88,13 +87,13 @@ func (s *Sketch) SetSize(bytes int64) {
 	s.words = bytes/8 - s.creditWords
 }
 
-// Idle reports whether there is no sheet.
+// Idle reports whether there is no grid.
 func (s *Sketch) Idle() bool { return s.groups.Load() == nil }
 
-// Has reports whether the group has a sheet.
+// Has reports whether the group has a grid.
 func (s *Sketch) Has(group Group) bool { return len(s.load()[group]) > 0 }
 
-// Siblings yields the class in each other group of its family that has a sheet.
+// Siblings yields a copy of the class for each other group of its family that has a grid. These groups have other windows.
 func (s *Sketch) Siblings(class Class) iter.Seq[Class] {
 	return func(yield func(Class) bool) {
 		for group := range s.load() {
@@ -113,12 +112,14 @@ func (s *Sketch) load() groups {
 	return nil
 }
 
-// all returns the sheets of all groups.
+// all returns the grids of all groups.
 func (s *Sketch) all() []*grid { return slices.Concat(slices.Collect(maps.Values(s.load()))...) }
 
-// Count returns the units of a key that return after an instant, and when at most so many of them are left, or 0 if that is so
-// already. They include those that were counted under a lower limit. Those of much higher limits are left out, or a flood of
-// high costs would exhaust all small limits.
+// Count returns the units of a key that return after an instant. until is when they will have fallen to most, or 0 if they are no
+// higher already.
+//
+// The units include those that were counted under a lower limit. They leave out those of much higher limits, or a flood of high
+// costs would exhaust all small limits.
 func (s *Sketch) Count(class Class, key uint64, after, most int64) (units, until int64) {
 	for _, g := range s.load()[class.Group] {
 		if !g.countsFor(class, after) {
@@ -132,8 +133,8 @@ func (s *Sketch) Count(class Class, key uint64, after, most int64) (units, until
 	return units, until
 }
 
-// Add counts units of a key for at least life, and longer by at most half of life or of the window. It reports false if
-// that needs a new sheet, and there are too many.
+// Add counts units of a key for at least life nanoseconds. They count longer by at most half of life or of the window. Add
+// reports false if it needs a new grid, and there are too many.
 func (s *Sketch) Add(class Class, key uint64, units, now, life int64) bool {
 	g := s.find(class, now, life)
 	if !g.takesUnits() {
@@ -152,12 +153,13 @@ func (s *Sketch) Accepts(class Class, now, life int64) bool {
 	return s.find(class, now, life) != nil || len(s.all()) < maxGrids
 }
 
-// step returns the time between the ends of two sheets. It is a power of two, so that all lives share few sheets.
+// step returns the time between the ends of two consecutive grids. It is a power of two, so that units with different lives share
+// few grids.
 func (g Group) step(life int64) int64 {
 	return 1 << (max(bits.Len64(uint64(life)), int(g.Octave), 2) - 2)
 }
 
-// creditsOf returns the credits that the sheets share, or new ones if there is no sheet.
+// creditsOf returns the credits that the grids share, or new ones if there is no grid.
 func (s *Sketch) creditsOf(grids []*grid) *creditTable {
 	if len(grids) == 0 {
 		return newCreditTable(s.creditWords)
@@ -172,12 +174,12 @@ func wordsOf(grids []*grid) (words int64) {
 	return words
 }
 
-// Sweep frees the sheets whose units have all had their life.
+// Sweep frees the grids in which the life of every unit has ended.
 func (s *Sketch) Sweep(now int64) {
 	s.drop(func(g *grid) bool { return g.neededUntil.Load() <= now })
 }
 
-// Forget drops the sheets for windows or lives of about that length, or longer.
+// Forget drops the grids for windows or lives of about that length, or longer.
 func (s *Sketch) Forget(length time.Duration) {
 	least := Group{}.step(int64(length))
 	s.drop(func(g *grid) bool { return g.step >= least })
@@ -194,7 +196,7 @@ func (s *Sketch) drop(isOver func(*grid) bool) {
 	}
 }
 
-// publish replaces all sheets. The caller must hold mu.
+// publish replaces all grids. The caller must hold mu.
 func (s *Sketch) publish(grids []*grid) {
 	if len(grids) == 0 {
 		s.groups.Store(nil)
@@ -209,7 +211,7 @@ func (s *Sketch) publish(grids []*grid) {
 	s.groups.Store(&next)
 }
 
-// Bytes returns the memory that the sheets and their credits take.
+// Bytes returns the memory that the grids and their credits take.
 func (s *Sketch) Bytes() int64 {
 	grids := s.all()
 	rows := s.creditsOf(grids).allRows()

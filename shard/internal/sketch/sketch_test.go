@@ -65,7 +65,7 @@ func TestNumberOfGridsHasABound(t *testing.T) {
 // One bit for each cell is a Bloom filter, whose share of false hits is known.
 func TestExhaustedShareIsThatOfNewKeys(t *testing.T) {
 	const cells = 1 << 16
-	s, class := sized(3*cells/8*9/8), NewClass(GroupOf(0, time.Hour), 1, 1) // too small for small sheets
+	s, class := sized(3*cells/8*9/8), NewClass(GroupOf(0, time.Hour), 1, 1) // too small for small grids
 	for key := range uint64(cells / 3) {
 		s.Add(class, 1<<40+2*key, 1, start, int64(time.Hour))
 	}

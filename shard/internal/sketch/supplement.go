@@ -7,18 +7,18 @@ import (
 	"sync/atomic"
 )
 
-// The supplement holds what a refund needs to know about the sheets of a file. Without it, a sheet has no credits and is
-// foreign, see [sheet.isLegacy].
+// The supplement is the part of a file that refunds need: the credits, and the layout of each grid. A grid from a file without it
+// is a legacy grid, which has no credits and takes no further units.
 //
-// It has the form of a sheet that has ended long ago. So a release that knows no credits loads it, and sweeps it away before
-// its own units outdate it. Its words are:
+// The supplement is encoded like a grid that has ended long ago. So a release that knows no credits can load it, and sweeps it
+// away before new units make it out of date. Its words are:
 //
-//	n, then the places of the credit table, which are pairs of a tag and a value, and then a [note] for each of n sheets
+//	n, then the places of the credit table, which are pairs of a tag and a value, and then a [gridNote] for each of n grids
 
-// supplementGroup tells the supplement from the sheets. No caller uses its family.
+// supplementGroup distinguishes the supplement from the grids. No caller uses its family.
 var supplementGroup = Group{Family: 0xfe}
 
-// gridNote is what the supplement says about the sheet with a salt.
+// gridNote is the supplement's data about one grid, which Salt identifies.
 type gridNote struct {
 	Salt             uint64
 	Layout           uint64
@@ -27,9 +27,9 @@ type gridNote struct {
 
 const noteWords = 3
 
-// These are the values of [note].Layout.
+// These are the values of [gridNote].Layout.
 const (
-	legacyLayout = iota // also that of a sheet without a note
+	legacyLayout = iota // A grid without a note has this layout, too.
 	plainLayout
 	spilledLayout
 )
@@ -45,15 +45,16 @@ func noteOf(g *grid) gridNote {
 	return n
 }
 
-// supplement is what a file's supplement has said.
+// supplement is the decoded supplement of a file.
 type supplement struct {
-	// notes has the note of each sheet, by the sheet's salt.
+	// notes has the note of each grid, by the grid's salt.
 	notes map[uint64]gridNote
 	// places has two words for each place of the credit table: a tag and a value.
 	places []atomic.Uint64
 }
 
-// encodeSupplement writes the supplement of the sheets. It writes none if a reader that takes it for a sheet would find too many.
+// encodeSupplement writes the supplement of the grids. It writes none if there are maxGrids already, because an older release
+// would count the supplement as a further grid, and skip the last real one.
 func encodeSupplement(w io.Writer, grids []*grid) error {
 	if len(grids) == 0 || len(grids) >= maxGrids {
 		return nil
@@ -68,20 +69,22 @@ func encodeSupplement(w io.Writer, grids []*grid) error {
 	if err := encodeCredits(w, rows); err != nil {
 		return err
 	}
-	var notes []gridNote // they follow the credits, because a credit may be for units that have only just spilled
+	// The notes are read after the credits, because a credit may be for units that have only just spilled.
+	var notes []gridNote
 	for _, g := range grids {
 		notes = append(notes, noteOf(g))
 	}
 	return binary.Write(w, binary.BigEndian, notes)
 }
 
-// encodeCredits writes every place of the rows, because their number stays the same while credits come and go.
+// encodeCredits writes every place of the rows, even an empty one. So the length in the header stays right while credits come and
+// go.
 func encodeCredits(w io.Writer, rows []creditRow) error {
 	var buffer []byte
 	for i := range rows {
 		buffer = buffer[:0]
 		credits := rows[i].read()
-		for _, c := range slices.Backward(credits[:]) { // the oldest first, so that a reader restores their order
+		for _, c := range slices.Backward(credits[:]) { // The oldest comes first, so that a reader restores their order.
 			buffer = binary.BigEndian.AppendUint64(buffer, c.tag)
 			buffer = binary.BigEndian.AppendUint64(buffer, c.value)
 		}
@@ -92,7 +95,7 @@ func encodeCredits(w io.Writer, rows []creditRow) error {
 	return nil
 }
 
-// read reads the words of a supplement. There is at least one.
+// read decodes the words of a supplement. words must not be empty.
 func (s *supplement) read(words []atomic.Uint64) error {
 	notes := words[0].Load()
 	words = words[1:]
@@ -107,7 +110,7 @@ func (s *supplement) read(words []atomic.Uint64) error {
 	return nil
 }
 
-// complete tells decoded sheets what the notes say, and gives them their credits in an empty table.
+// complete applies the notes to the decoded grids, and stores their credits in an empty table.
 func (s *supplement) complete(grids []*grid, table *creditTable) {
 	for _, g := range grids {
 		n := s.notes[g.salt]
@@ -124,7 +127,8 @@ func (s *supplement) complete(grids []*grid, table *creditTable) {
 			continue
 		}
 		table.allocate()
-		var formerRow *creditRow // so that a full table loses no credit
+		// Each credit returns to its former row if possible, so that a full table loses none.
+		var formerRow *creditRow
 		if hasSameSize {
 			formerRow = &table.allRows()[i/creditsInRow]
 		}

@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 )
 
-// The credits of all sheets share one table of fixed size. A credit may stand in either of two rows, and a new one gets the emptier
-// row. So the table is about three quarters full before it displaces any. Credits of sheets that have been dropped count as empty.
+// The credits of all grids share one table of fixed size. A credit may stand in either of two rows, and a new one gets the emptier
+// row. So the table is about three quarters full before it displaces any. Credits of grids that have been dropped count as empty.
 
 const (
 	creditsInRow = 7
@@ -21,18 +21,18 @@ const (
 	maxCreditUnits = 1<<unitBits - 1
 )
 
-// gridID tells the credits of a sheet from those of others. It is random, so two sheets may share one. That would only make the
-// table keep the credits of the first until the second is dropped.
+// gridID says to which grid a credit belongs. It is random, so two grids may share one. That would only make the table keep the
+// credits of the first until the second is dropped.
 type gridID uint32
 
 // id returns the highest bits of the salt. Files hold the result.
 func (g *grid) id() gridID { return gridID(g.salt >> unitBits) }
 
-// credit is what one key has given back in one sheet. Files hold both fields. The zero credit is an empty place.
+// credit is what one key has given back in one grid. Files hold both fields. The zero credit is an empty place.
 type credit struct {
-	// tag names the key and the sheet exactly, see [sheet.tag].
+	// tag identifies the key and the grid exactly. [grid.tag] computes it.
 	tag uint64
-	// value has the units in its lowest unitBits, and the sheet's ID above them.
+	// value has the units in its lowest unitBits, and the grid's ID above them.
 	value uint64
 }
 
@@ -43,20 +43,20 @@ func newCredit(tag uint64, id gridID, units uint64) credit {
 func (c credit) units() uint64  { return c.value & maxCreditUnits }
 func (c credit) gridID() gridID { return gridID(c.value >> unitBits) }
 
-// creditRow holds some credits. The one that has changed last comes first, and a further one displaces the last.
+// creditRow holds some credits, the most recently changed first. In a full row, a new credit displaces the last.
 type creditRow struct {
 	mu      sync.Mutex
 	credits [creditsInRow]credit
 }
 
-// gridsByID has the sheets of a sketch. It never changes once it is published.
+// gridsByID has the grids of a sketch. It never changes once it is published.
 type gridsByID map[gridID]*grid
 
-// creditTable holds the credits of all sheets of a sketch. Only the sheets refer to it, so it is freed with the last of them.
+// creditTable holds the credits of all grids of a sketch. Only the grids refer to it, so it is freed with the last of them.
 type creditTable struct {
 	// size is the number of rows that the first credit allocates.
 	size int
-	// grids has the sheets that exist, so that the credits of all others count as empty. [creditTable.serve] sets it.
+	// grids has the grids that exist, so that the credits of all others count as empty. [creditTable.setGrids] sets it.
 	grids atomic.Pointer[gridsByID]
 
 	allocation sync.Once
@@ -64,12 +64,12 @@ type creditTable struct {
 	rows atomic.Pointer[[]creditRow]
 }
 
-// newCreditTable returns a table that takes at most about so many words.
+// newCreditTable returns a table whose memory is at most about that many 64-bit words.
 func newCreditTable(words int64) *creditTable {
 	return &creditTable{size: int(max(words/rowWords, minRows))}
 }
 
-// setGrids tells the table which sheets exist. Call it before any of them gets a credit.
+// setGrids stores which grids exist. Call it before any of them gets a credit.
 func (t *creditTable) setGrids(grids []*grid) {
 	byID := make(gridsByID, len(grids))
 	for _, g := range grids {
@@ -176,12 +176,12 @@ func (r *creditRow) insert(c credit) (displaced credit) {
 	return displaced
 }
 
-// sweep removes the credits of all sheets but these, and returns how many credits are left.
+// sweep removes the credits of dropped grids, and returns how many credits are left. grids has the grids that exist.
 func (r *creditRow) sweep(grids gridsByID) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	isVoid := func(c credit) bool { return c.units() == 0 || grids[c.gridID()] == nil }
-	return len(slices.DeleteFunc(r.credits[:], isVoid)) // that also empties the places at the end
+	return len(slices.DeleteFunc(r.credits[:], isVoid)) // DeleteFunc also empties the places at the end.
 }
 
 // read returns a copy of the row's credits.
