@@ -49,13 +49,13 @@ allowances:
     cleared: {kind: quota, key: ip64, limit: 2, window: 15m, cleared_by_succeed: true}
 `
 
-// fullNodes are nodes whose room the test takes and returns.
+// fullNodes are nodes whose capacity the test takes and returns.
 type fullNodes struct {
 	*floodedNodes
 	fillers []*shard.Table
 }
 
-// onFullNodes runs a test on one node and on three, which have no room for any new count.
+// onFullNodes runs a test on one node and on three, which have no capacity for any new count.
 func onFullNodes(t *testing.T, onFull string, test func(*testing.T, *fullNodes)) {
 	rules := limitertest.Parse(t, refundedOnAFullNode+"on_full: "+onFull)
 	for _, names := range [][]string{{"a"}, {"a", "b", "c"}} {
@@ -135,7 +135,7 @@ func TestRightLoginsLockNobodyOutOfAFullNode(t *testing.T) {
 
 func TestGuesserGetsFiveTriesBetweenRightLogins(t *testing.T) {
 	onFullNodes(t, "estimate", func(t *testing.T, n *fullNodes) {
-		for _, roomAt := range []int{-1, 0, 1, 3} { // the guess after which the nodes have room for a while
+		for _, roomAt := range []int{-1, 0, 1, 3} { // the guess after which the nodes have capacity for a while
 			for _, fields := range loginFields(fmt.Sprint("guesser", roomAt)) {
 				n.decide(fields + `,"action":"refund"`) // without a take
 				guesses := 0
@@ -252,7 +252,7 @@ func TestReservationsSettleOnAFullNode(t *testing.T) {
 	})
 }
 
-// A stranger could also displace the credits, so such a window gets no estimate at all.
+// A stranger could also displace the credits, so such a window gets no approximate count at all.
 func TestStrangerLocksNoCustomerOutOfALongWindow(t *testing.T) {
 	onFullNodes(t, "estimate", func(t *testing.T, n *fullNodes) {
 		refused := 0
@@ -295,7 +295,7 @@ func TestApproximateCountBlocksNoAddressForADay(t *testing.T) {
 	})
 }
 
-// The count begins with an estimate of 3, which the refund takes out of the sketch. So a drop must put all its units there.
+// The count begins with an approximate count of 3, which the refund takes out of the sketch. So a drop must put all its units there.
 func TestDroppedCountKeepsTheUnitsThatFollowARefund(t *testing.T) {
 	onFullNodes(t, "estimate", func(t *testing.T, n *fullNodes) {
 		n.take("dropped", "victim", `,"cost":3`)

@@ -61,7 +61,7 @@ func onApproximatingNodes(t *testing.T, test func(*testing.T, *floodedNodes)) {
 	}
 }
 
-// fill leaves no room for any new count, as copies can. Nothing drops these.
+// fill leaves no capacity for any new count, as copies can. Nothing drops these.
 func (n *floodedNodes) fill() {
 	now := n.Clock.Nanoseconds()
 	for _, c := range n.Clusters {
@@ -189,7 +189,7 @@ func TestRefusalByAnApproximateCountIsThatOfItsBucket(t *testing.T) {
 			}
 			return d
 		}
-		d := sixth("window", "") // its sheet ends at a multiple of 2^41 ns
+		d := sixth("window", "") // its grid ends at a multiple of 2^41 ns
 		same(t, "window", fmt.Sprint(d.Status, " ", verdictOf(d), " ", string(d.Body)), `402 bucket degraded {"own":8445}`)
 		same(t, "its wait", headerOf(d, "Retry-After"), "8445")
 		same(t, "its field", headerOf(d, "RateLimit") != "", true)

@@ -1,7 +1,7 @@
 package limiter
 
-// This file has what a program that embeds a node may ask about customers, see docs/embedding.md. The code lies in the
-// packages customers and engine, which weir's own fronts call directly.
+// This file has the methods for customers that a program with an embedded node may use, see docs/embedding.md. They forward to
+// the packages customers and engine, which weir's own fronts call directly.
 
 import (
 	"context"
@@ -39,10 +39,11 @@ var ErrTooManyOverrides = customers.ErrTooManyOverrides
 // [Limiter.SetOverrides] replaces it by that instant, and fails if the periods in question end at different times.
 func PeriodEnd() time.Time { return customers.PeriodEnd() }
 
-// SetOverrides adds overrides on all nodes, or replaces those with the same subject and name. by is the
-// author of those that name none, and the limiter sets their time. An override that equals the one it
-// replaces keeps that one's author and time, so a repeated call does not change which override wins. One that
-// differs only in its reason, or in the order of its flags, keeps the time.
+// SetOverrides adds overrides on all nodes, or replaces those with the same subject and name. by is the author of the overrides
+// that name none. The limiter sets their time.
+//
+// An override that equals the stored one keeps the stored author and time, so a repeated call does not change which override
+// wins. An override that differs only in its reason, or in the order of its flags, keeps the time.
 //
 // After an error nothing has changed. It is an [*OverrideError] or [ErrTooManyOverrides].
 func (l *Limiter) SetOverrides(ctx context.Context, by string, list ...Override) (OverridesSet, error) {
@@ -111,9 +112,9 @@ func (l *Limiter) Usage(ctx context.Context, q UsageQuery) (*UsageList, error) {
 	return l.customers.Usage(ctx, q)
 }
 
-// Standings returns the limits of a customer, the fullest first and at most 200: those whose key consists of some of the
-// subjects, the reported ones whose key contains all, and shared ones that refuse. Of many limits, and of other credentials than the first, it leaves
-// out unused ones. The error is a [*policy.FieldError] or that of the context.
+// Standings returns up to 200 limits of a customer, the fullest first. These are the limits whose key consists of some of the
+// subjects, the reported limits whose key contains all of them, and shared limits that refuse. It leaves out unused limits if
+// there are many, and those of other credentials than the first. The error is a [*policy.FieldError] or that of the context.
 func (l *Limiter) Standings(ctx context.Context, subjects ...Subject) ([]Standing, error) {
 	return l.customers.Standings(ctx, subjects)
 }
@@ -123,14 +124,14 @@ func (l *Limiter) Examine(ctx context.Context, q Question) (Findings, error) {
 	return l.customers.Examine(ctx, q)
 }
 
-// Customers returns up to limit subjects whose value contains the text, whatever its letter case: those with a name or an
-// override. Values that equal the text come first.
+// Customers returns up to limit subjects whose value contains the text, whatever its letter case. It knows the subjects that have
+// an override, or a name in a reported bucket. Values that equal the text come first.
 func (l *Limiter) Customers(text string, limit int) []Subject {
 	return l.customers.Customers(text, limit)
 }
 
-// NamesAreFull reports whether new customers get no names, see [MaxNames]. A node with a lower capacity for buckets
-// keeps fewer, and so does one whose names are long.
+// NamesAreFull reports whether weir has stopped storing the names of new customers, so that lists of usage lack them. The bound
+// is [engine.MaxNames]. It is lower on a node with a lower capacity for buckets, or with long names.
 func (l *Limiter) NamesAreFull() bool { return l.engine.NamesAreFull() }
 
 // UsageGaps returns the buckets whose lists of usage lack customers or units, because there was no capacity for them. It

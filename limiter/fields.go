@@ -19,7 +19,7 @@ func (d *Decision) appendFields(form policy.RateLimitFields, plan *policy.Plan, 
 	if len(shown) == 0 {
 		return
 	}
-	if form == policy.Fields06 { // this form describes a single bucket
+	if form == policy.Fields06 { // This form describes a single bucket.
 		headroomOf := func(i int) headroom { return headroom{&plan.Checks[i].Rule, &results[i].Result} }
 		i := slices.MinFunc(shown, func(a, b int) int { return compareHeadroom(headroomOf(a), headroomOf(b), true) })
 		d.Headers = append(d.Headers,
@@ -37,10 +37,10 @@ func (d *Decision) appendFields(form policy.RateLimitFields, plan *policy.Plan, 
 		rule, name := plan.Checks[i].Rule, plan.Buckets[i].Quoted
 		policies = append(fastjson.AppendComma(policies, n), name...)
 		policies = strconv.AppendInt(append(policies, ";q="...), rule.Limit(), 10)
-		slots := rule.Traits().Tickets // nobody knows when the next one will be free
+		slots := rule.Traits().Tickets // The time until a slot is free is unknown.
 		if slots {
 			policies = append(policies, `;qu="concurrent-requests"`...)
-		} else if rule.Window()%time.Second == 0 { // the draft has no shorter windows
+		} else if rule.Window()%time.Second == 0 { // The draft allows only whole seconds.
 			policies = strconv.AppendInt(append(policies, ";w="...), int64(rule.Window()/time.Second), 10)
 		}
 		limits = append(fastjson.AppendComma(limits, n), name...)
@@ -67,8 +67,8 @@ func describable(plan *policy.Plan, results []txn.Outcome, refusal int) (shown [
 	return shown
 }
 
-// isDescribable reports whether the headers of an allowed request may describe the bucket. One that is keyed
-// by an e-mail address would reveal what other callers did with that address.
+// isDescribable reports whether the headers of an allowed request may describe the bucket. A bucket that is keyed by an e-mail
+// address would reveal what other callers did with that address.
 func isDescribable(b *policy.Bucket, c *leaky.Check, o *txn.Outcome) bool {
 	return o.Computed() && !c.Shadow && !slices.Contains(b.Parts(), policy.KeyEmail)
 }
@@ -85,8 +85,8 @@ func moreAfter(rule leaky.Rule, res leaky.Result) string {
 	return "0"
 }
 
-// effectiveWindow returns the whole seconds over which a client may spread the remaining units. In a bucket that drains,
-// their quotient is at most its rate, as all the drafts ask.
+// effectiveWindow returns the whole seconds over which a client may spread the remaining units. All the drafts ask that remaining
+// units divided by this time do not exceed the rate of a bucket that drains.
 func effectiveWindow(rule leaky.Rule, res leaky.Result) string {
 	hasUnits := res.Allowed && res.Remaining > 0
 	if !hasUnits || !rule.Traits().Drains {

@@ -4,13 +4,12 @@
 //
 // Other programs may rely only on the names that tests/testdata/go-names.txt lists.
 //
-// There are four kinds of questions. [Limiter.Decide] is about requests of an API, whose
-// limits the policy knows by route. [Limiter.Operate] is about an operation inside a
-// handler, such as a login. [Limiter.Check] is about limits that the caller brings along.
-// [Limiter.DecideDescriptors] is about a request that a gateway such as Envoy describes.
+// There are four kinds of questions. [Limiter.Decide] is about requests of an API, whose limits the policy knows by route.
+// [Limiter.Operate] is about an operation inside a handler, such as a login. [Limiter.Check] is about limits that the caller
+// supplies. [Limiter.DecideDescriptors] is about a request that a gateway such as Envoy describes.
 //
-// Each of them plans a transaction, has the engine run it, renders its answer and records it (record.go).
-// [Limiter.DecideBatch] shows these steps, and periods.go explains how a request finds its period.
+// Each of them plans a transaction, has the engine run it, renders its answer, and observes it for statistics and operators
+// (observe.go). [Limiter.DecideTogether] shows these steps, and periods.go explains how a request finds its period.
 //
 // The methods for operators, such as [Limiter.SetOverrides] and [Limiter.Usage], only forward (customers.go).
 package limiter
@@ -50,12 +49,12 @@ type Limiter struct {
 	customers *customers.Service
 	texts     catalogue
 	notified  func(Event)              // notified is Config.Notify. It may be nil.
-	observer  atomic.Pointer[Observer] // observer is nil until [Limiter.Observe] is called.
+	observer  atomic.Pointer[Observer] // observer is nil until [Limiter.SetObserver] is called.
 
-	checkOutcomes engine.Outcomes // checkOutcomes counts the results of takes from the limits that callers bring along.
+	checkOutcomes engine.Outcomes // checkOutcomes counts the results of takes from the limits that callers supply.
 	blocked       atomic.Uint64   // blocked counts the takes that an operator's block has refused.
 	rejections    rejections
-	longPeriods   atomic.Bool // longPeriods becomes true for good when a caller brings along a period of a day or more.
+	longPeriods   atomic.Bool // longPeriods becomes true for good when a caller supplies a period of a day or more.
 }
 
 // New returns a limiter that decides by the policy. Call it before the cluster opens.
@@ -78,22 +77,22 @@ func New(config Config) (*Limiter, error) {
 	return &Limiter{engine: e, customers: customers.New(e), texts: texts, notified: config.Notify}, nil
 }
 
-// Engine returns the policy in force with its statistics, and the way to the counts.
+// Engine returns the engine, which has the policy in force with its statistics, and runs transactions.
 func (l *Limiter) Engine() *engine.Engine { return l.engine }
 
-// CustomerService returns what operators ask about customers.
+// CustomerService returns the service that answers operators' questions about customers.
 func (l *Limiter) CustomerService() *customers.Service { return l.customers }
 
 // Policy returns the policy in force.
 func (l *Limiter) Policy() *policy.Policy { return l.engine.Policy() }
 
-// SetPolicy decides every later request by the policy, see [engine.Engine.SetPolicy].
+// SetPolicy puts a policy in force for all later requests. Spent units stay spent, see [engine.Engine.SetPolicy].
 func (l *Limiter) SetPolicy(p *policy.Policy) { l.engine.SetPolicy(p) }
 
-// CheckOutcomes returns the counters of limits that callers bring along.
+// CheckOutcomes returns the statistics of the limits that callers supply.
 func (l *Limiter) CheckOutcomes() *engine.Outcomes { return &l.checkOutcomes }
 
-// ChecksLongPeriods reports whether a caller has brought along a period of a day or more.
+// ChecksLongPeriods reports whether a caller has ever supplied a period of a day or more.
 func (l *Limiter) ChecksLongPeriods() bool { return l.longPeriods.Load() }
 
 // Blocked returns how many requests were refused because their caller is blocked.

@@ -1,60 +1,67 @@
 package limiter
 
-// Whether a notice is due depends on two marks for each threshold. They are counters of the same period and partition as
-// the count, so they are copied, saved and merged with it.
+// Many nodes can see a count reach a threshold, but only one may send the notice. So each threshold has two states, which are
+// stored as counters in the same period and partition as the count. They are copied, saved and merged with it.
 //
 //	sent   the notice has been sent under this limit. Each limit has its own, because the requests of one customer can
 //	       bring different ones. It is armed again when a request finds the count well below the threshold
-//	above  the customer was told, and is still at or above the threshold. So a new limit does not repeat a notice
+//	above  a notice was sent, and the count is still at or above the threshold. So a new limit does not repeat a notice
 //
-// A take or a charge reads its marks in the same message as its count. Only a change of a mark needs a further one. A change
-// is a take under a limit that admits it once, so of all nodes and requests one wins, and sends the notice.
+// A take or a charge reads these states in the same message as its count. Only a change of a state needs a further message. The
+// change is a take under a limit that admits it once. So exactly one request wins, on whichever node, and sends the notice.
 //
-// With two thresholds, that makes five checks instead of one. But a request that skipped its marks could miss that the count
-// has fallen, and the next notice would be lost. A bucket without notify reads none.
+// With two thresholds, that makes five checks instead of one. But a request that skipped the states could miss that the count has
+// fallen, and the next notice would be lost. A bucket without notify has no states.
 //
-// Well below means by a fifth, and by at least 2 units: 640 for a threshold of 800. A return to an earlier limit
-// repeats nothing. A request that passes two thresholds causes two notices. A large reservation causes them, too,
-// because weir cannot tell an estimate from a real cost. In shadow mode, a threshold such as 120% works.
+// Well below means by a fifth, and by at least 2 units: 640 for a threshold of 800. A return to an earlier limit repeats no
+// notice. A request that passes two thresholds causes two notices. A large reservation causes them, too, because weir cannot
+// distinguish an estimate from a real cost. In shadow mode, a threshold such as 120% works.
 //
-// A node that fails between setting a mark and sending its notice loses that notice, and a merge causes none. If a mark
-// cannot be set, because its node is unreachable or full, only the request that crosses the threshold sends a notice. A
-// later request may repeat it, under the same ID. So may the two sides of a split, and a node that drops marks with the
-// counts of a flood.
+// A node that fails between setting a state and sending its notice loses that notice, and a merge causes none. If a state cannot
+// be set, because its node is unreachable or full, only the request that crosses the threshold sends a notice. A later request
+// may repeat it, under the same ID. So may the two sides of a split, and a node that drops states with the counts of a flood.
 
 import (
 	"weir/leaky"
 )
 
-// noticeState is the value of a mark's counter, and says whether the mark is armed, warned or set. A counter only grows, so each change adds a
-// step, and arming raises it to the next multiple of generationStep. The steps leave space for the sum of several copies after a split.
+// noticeState says whether a threshold's notice is armed (it may be sent), warned or set (it has been sent). It is stored as a
+// counter, so it can only grow. Warning and setting add a step, and arming raises it to the next multiple of generationStep. The
+// steps are far apart, so that the sum of several copies after a split keeps its meaning.
 type noticeState int64
 
 const (
-	warnStep       noticeState = 1   // a request was refused well below the limit, so the notice is due once more
-	setStep        noticeState = 16  // the notice was sent
-	generationStep noticeState = 256 // the mark was armed again
+	// warnStep is added for a notice about a large request that was refused well below the limit. The notice is still due when
+	// the quota runs out.
+	warnStep noticeState = 1
+	// setStep is added when the notice is sent.
+	setStep noticeState = 16
+	// generationStep separates the generations of a state. Each arming begins a new one.
+	generationStep noticeState = 256
 )
 
 func (s noticeState) generation() noticeState { return s - s%generationStep }
 func (s noticeState) isArmed() bool           { return s%generationStep == 0 }
 func (s noticeState) isSet() bool             { return s%generationStep >= setStep }
 
-// noticeCounter is a mark as a request has read it.
+// noticeCounter is the counter that stores a [noticeState], as one request has read it.
 type noticeCounter struct {
-	check leaky.Check // check reads the mark's counter, and changes nothing.
+	check leaky.Check // check reads the counter, and changes nothing.
 	value noticeState // value is what the request has read, plus the changes that it and earlier requests of its stage are about to make.
 }
 
-// watch is one threshold of one check.
+// watch is one threshold of one check, with the states of its notice.
 type watch struct {
-	step        int           // step is the check's index in the plan's Periods.
-	percent     int           // percent is the threshold, as a percentage of the limit.
-	sent, above noticeCounter // sent and above are the threshold's two marks, which the top of this file explains.
-	read        bool          // read is true if a node has answered for both marks.
+	step    int // step is the check's index in the plan's Periods.
+	percent int // percent is the threshold, as a percentage of the limit.
+	// sent says whether the notice has been sent under this limit, and above whether the customer has stayed at or above the
+	// threshold since.
+	sent, above noticeCounter
+	read        bool // read is true if a node has answered for both states.
 }
 
-// raise adds units to the mark, and returns the take that does so at the holder unless the mark is beyond highest.
+// raise adds units to the local value, and returns the take that does the same at the holder. That take is refused if the stored
+// state is already above highest, which means that another request has made the change.
 func (n *noticeCounter) raise(units, highest noticeState) leaky.Check {
 	n.value += units
 	c := n.check
@@ -68,7 +75,7 @@ func (n *noticeCounter) arm() leaky.Check {
 	return n.raise(generationStep-n.value%generationStep, n.value)
 }
 
-// watchThresholds lists the thresholds that the request can reach.
+// watchThresholds fills i.watches with the thresholds that the request can reach.
 func (i *Item) watchThresholds() {
 	i.watches = i.watches[:0]
 	for n := range i.plan.Periods {
@@ -78,9 +85,10 @@ func (i *Item) watchThresholds() {
 		if thresholds == nil || !i.counts() || s.Unlimited || c.Rule.Bans() {
 			continue
 		}
-		// Under any action, a ban reports its count and changes nothing. As a shadow it refuses nothing either.
+		// The reader is a ban, because a ban reports its count and changes nothing under any action. In shadow mode it refuses
+		// nothing either.
 		reader := noticeCounter{check: leaky.Check{Partition: c.Partition, Rule: withLimit(c.Rule, 0), PeekOnly: true, Shadow: true}}
-		reader.check.Billed = true // a false estimate would suppress a notice
+		reader.check.Billed = true // A false approximate count would suppress a notice.
 		for _, percent := range thresholds {
 			i.watches = append(i.watches, watch{step: n, percent: percent, sent: reader, above: reader})
 			w := &i.watches[len(i.watches)-1]
@@ -90,7 +98,8 @@ func (i *Item) watchThresholds() {
 	}
 }
 
-// addNoticeChecks puts the checks of the marks into the transaction. They come before their count, because a refusal ends a take.
+// addNoticeChecks inserts the checks that read the notices' states into the transaction. They come before their count, because a
+// refusal ends a take.
 func (i *Item) addNoticeChecks() {
 	if len(i.watches) == 0 {
 		return
@@ -110,24 +119,26 @@ func (i *Item) addNoticeChecks() {
 	i.txn.Checks = i.checksWithNotices
 }
 
-// removeNoticeChecks reads the outcomes of the marks, and leaves the transaction with the checks of the plan.
+// removeNoticeChecks undoes addNoticeChecks. It copies the states from their outcomes into i.watches, and leaves the transaction
+// with the checks of the plan.
 func (i *Item) removeNoticeChecks() {
 	if len(i.watches) == 0 {
 		return
 	}
 	t := &i.txn
-	next := 0 // in the transaction
+	next := 0 // next is an index into the transaction.
 	for at := range i.plan.Checks {
 		for n := range i.watches {
 			if w := &i.watches[n]; i.plan.Periods[w.step].At == at {
 				w.sent.value = noticeState(t.Outcomes[next].Excess)
 				w.above.value = noticeState(t.Outcomes[next+1].Excess)
-				w.read = t.Outcomes[next].Computed() // they are in one group
+				w.read = t.Outcomes[next].Computed() // One node answers for both.
 				next += 2
 			}
 		}
 		t.Outcomes[at] = t.Outcomes[next]
-		i.plan.Checks[at] = t.Checks[next] // the engine may have pointed it at the window of another plan
+		// The engine may have redirected the check to the window of another plan.
+		i.plan.Checks[at] = t.Checks[next]
 		next++
 	}
 	t.Outcomes = t.Outcomes[:len(i.plan.Checks)]

@@ -10,14 +10,15 @@ import (
 	"weir/policy"
 )
 
-// How soon a name has a customer's plan:
+// The name of a reported period remembers the customer's plan, with these delays:
 //
 //   - The node that decides a take remembers its flag or limit at once, and the others after a tenth of a second. If
 //     different nodes decide takes within that time, any of them may count as the last.
 //   - If the requests of one customer bring different flags or limits all the time, the other nodes have the last of them
 //     after three seconds, see engine/names_churn.go.
 
-// Observer learns of each take, whichever way it came in. Its methods must be quick.
+// Observer is called for each take, whether it concerns a route, an operation, checks or descriptors. Its methods run on the path
+// of the request, and must be quick.
 type Observer interface {
 	ObserveTake(caller uint64, allowed, degraded bool) // ObserveTake notes a decided take. The caller is a hash, or 0.
 	ObserveParams(params string)                       // ObserveParams notes the params of a [customers.Refusal] that has any.
@@ -27,8 +28,8 @@ type Observer interface {
 	ObserveCall(took time.Duration)
 	ObserveCaller(caller uint64, from *policy.Caller, showAccount bool) // ObserveCaller notes the caller of a request for a route.
 
-	// ObserveShadow is called for each bucket in shadow mode that would have refused a take for a route. Only the first call about
-	// a take has its caller, and the others have 0.
+	// ObserveShadow is called for each bucket in shadow mode that would have refused a take for a route. Only the first call
+	// about a take has its caller, and the others have 0.
 	ObserveShadow(caller uint64, params string)
 	// ObserveSkip notes a request that lacks a field for a bucket in shadow mode.
 	ObserveSkip(bucket, needs string)
@@ -45,14 +46,14 @@ func (l *Limiter) currentObserver() Observer {
 	return nil
 }
 
-// ObserveCall tells the observer how long a front took to answer a call.
+// ObserveCall passes on to the observer how long a front took to answer a call.
 func (l *Limiter) ObserveCall(took time.Duration) {
 	if o := l.currentObserver(); o != nil {
 		o.ObserveCall(took)
 	}
 }
 
-// noCaller is the caller of checks and descriptors.
+// noCaller stands for the caller of checks and descriptors, which have none.
 var noCaller policy.Caller
 
 // take is a decided take, whether it concerns a route, an operation, checks or descriptors.
@@ -65,8 +66,8 @@ type take struct {
 	refused  *customers.Refused // refused is nil if the take is allowed.
 }
 
-// observeTake writes a take to the counters, the activity and the refusal log. counter returns the
-// counters of the outcome at an index, or nil if it has none.
+// observeTake adds a take to the statistics of its buckets, passes it to the observer, and logs its refusal. counter returns the
+// statistics for the outcome at an index, or nil if it has none.
 func (l *Limiter) observeTake(t *take, counter func(i int) *engine.Outcomes) {
 	for i := range t.outcomes {
 		if o, c := &t.outcomes[i], counter(i); c != nil && o.Answered() {
@@ -102,7 +103,8 @@ func countResult(o *engine.Outcomes, r leaky.Result) {
 	}
 }
 
-// observeItem records a decided request: the names of its periods, its warning, and the take.
+// observeItem does all that follows the decision about a request. It records the names of its periods, logs its warnings, and
+// observes it if it is a take.
 func (l *Limiter) observeItem(p *engine.InForce, b *Batch, item *Item, refusal int) {
 	if item.counts() {
 		l.recordNames(item)
@@ -124,7 +126,7 @@ func (l *Limiter) observeItem(p *engine.InForce, b *Batch, item *Item, refusal i
 		l.warnOfProxy(p, item)
 	}
 	t := take{outcomes: upTo(&item.txn, refusal), caller: item.Caller(), degraded: item.txn.Degraded}
-	var shape []byte // without the namespace, for which a refusal has a field of its own
+	var shape []byte // shape lacks the namespace, for which a refusal has a field of its own.
 	if item.plan.Unlisted {
 		prefix := item.plan.Namespace.AppendPrefix(b.shape[:0])
 		b.shape = item.appendShape(prefix)
@@ -145,7 +147,7 @@ func (l *Limiter) observeItem(p *engine.InForce, b *Batch, item *Item, refusal i
 	p.NoteTrials(&item.plan)
 }
 
-// describeRefusal fills in r for a request that the bucket at that index refuses, or none if it is -1.
+// describeRefusal fills in r for a refused request. at is the index of the bucket that refuses, or -1 if no bucket does.
 func (i *Item) describeRefusal(r *customers.Refused, at int) {
 	plan, req := &i.plan, i.Request
 	*r = customers.Refused{
@@ -176,8 +178,8 @@ func (i *Item) describeRefusal(r *customers.Refused, at int) {
 	}
 }
 
-// recordNames records the names of the periods that a request has counted in. A name without a count stays a
-// draft, so that requests which other buckets refuse leave no names behind.
+// recordNames records the names of the periods in which a request has counted. A name without a count stays a draft, so that
+// requests which other buckets refuse leave no names behind.
 func (l *Limiter) recordNames(item *Item) {
 	for i := range item.plan.Periods {
 		s := &item.plan.Periods[i]
@@ -188,7 +190,7 @@ func (l *Limiter) recordNames(item *Item) {
 		if s.Name == "" || !o.Computed() {
 			continue
 		}
-		if s.Recorded && !l.engine.Names.Has(s.Name) { // it was removed while the request was under way
+		if s.Recorded && !l.engine.Names.Has(s.Name) { // The name was removed while the request was under way.
 			s.Recorded = false
 		}
 		hasName := s.Recorded || l.engine.Names.Written(s.Name, item.plan.Now.Unix()) != ""
@@ -198,7 +200,7 @@ func (l *Limiter) recordNames(item *Item) {
 	}
 }
 
-// goesUncounted reports whether a full node has not stored the units of a check, although they are spent.
+// goesUncounted reports whether a full node has failed to store the units that a request has spent in the check at that index.
 func (i *Item) goesUncounted(at int) bool {
 	if i.txn.Outcomes[at].Cause != txn.Full || i.plan.Checks[at].Cost == 0 {
 		return false
@@ -206,6 +208,7 @@ func (i *Item) goesUncounted(at int) bool {
 	return i.plan.Action == leaky.Charge || i.Decision.Allowed()
 }
 
+// recordName records the name of one period if it is new or has changed. Otherwise it only confirms the name.
 func (l *Limiter) recordName(item *Item, s *policy.PeriodStep) {
 	switch n, expires := item.plan.Record(item.Request, s); {
 	case n != "":

@@ -7,8 +7,8 @@ import (
 	"weir/policy"
 )
 
-// blockOfAddress returns for how long an operator's block refuses the operation. Only a block of an address or a network
-// applies, and only to a subject without an account, as with routes. The reports of a handler, such as fail, always count.
+// blockOfAddress returns for how long an operator's block refuses the operation. Only a block of an address or a network applies,
+// and only to a subject without an account, as with routes. A block never stops what a handler reports, such as fail.
 func (c *operationCall) blockOfAddress() time.Duration {
 	subject := &c.request.Subject
 	asks := c.plan.Action == policy.Take || c.plan.Action == policy.Peek
@@ -17,19 +17,19 @@ func (c *operationCall) blockOfAddress() time.Duration {
 	}
 	from := &policy.Caller{IP: subject.IP}
 	caller, err := c.policy.Caller(c.engine.Keys, from)
-	if err != nil { // the subject has no address
+	if err != nil { // The subject has no address.
 		return 0
 	}
 	return max(c.engine.Cluster.Blocked(caller), c.engine.Cluster.Blocked(c.engine.Keys.GroupHash(from)))
 }
 
-// refuseBlocked returns the decision for a blocked address, and records it.
+// refuseBlocked returns the decision for a blocked address, and counts a take in the statistics.
 func (c *operationCall) refuseBlocked() (d Decision) {
 	wait := ceilMillis(c.blocked)
 	d.refuse(ReasonBlocked, policy.ScopeUser, c.texts.plain[rateLimited(wait)], wait)
 	if c.plan.Action == policy.Take {
 		from := &policy.Caller{IP: c.request.Subject.IP}
-		caller, _ := c.policy.Caller(c.engine.Keys, from) // a blocked subject has an address
+		caller, _ := c.policy.Caller(c.engine.Keys, from) // A blocked subject has an address.
 		refused := &customers.Refused{Reason: ReasonBlocked, From: from, Namespace: c.plan.Namespace.Name}
 		c.observeTake(&take{caller: caller, refused: refused}, nil)
 	}

@@ -1,8 +1,8 @@
 package limiter
 
-// A bucket counts no take that it refuses, even in shadow mode. But usage lists and notices are about what a customer was served. So a
-// period in shadow mode that has report or notify is run under the highest limit, and the asking node then works out what the true
-// limit would have answered. That needs no further message.
+// A bucket counts no take that it refuses, even in shadow mode. But usage lists and notices must include all that a customer was
+// served, also the overage beyond the limit. So a period in shadow mode that has report or notify runs under the highest limit,
+// and the asking node then works out what the true limit would have answered. That needs no further message.
 
 import (
 	"context"
@@ -29,7 +29,7 @@ type overage struct {
 
 // withLimit returns the rule of a period with another limit, and the same end.
 func withLimit(rule leaky.Rule, limit int64) leaky.Rule {
-	with, _ := leaky.NewRule(rule.Kind(), limit, rule.Window()) // callers stay within the bounds
+	with, _ := leaky.NewRule(rule.Kind(), limit, rule.Window()) // All callers stay within the bounds.
 	return with.EndingIn(rule.Interval())
 }
 
@@ -90,8 +90,8 @@ func (due *corrections) add(c leaky.Check, units int64) {
 	(*due)[c.Fingerprint] = c
 }
 
-// restoreLimit turns the outcome of a check into that under its true rule. Counts include the corrections that earlier
-// requests of the batch have made due.
+// restoreLimit gives a check its true rule again, and turns its outcome into the one under that rule. The counts in the outcome
+// include the corrections that are due for earlier requests of the batch.
 func (i *Item) restoreLimit(over overage, due *corrections) {
 	t := &i.txn
 	c, o := &t.Checks[over.at], &t.Outcomes[over.at]
@@ -131,8 +131,9 @@ func (i *Item) restoreLimit(over overage, due *corrections) {
 	o.Excess = max(count-c.Rule.Limit(), 0)
 }
 
-// uncounted returns the units that a check which has kept its limit has failed to count: a served take that it would
-// have refused, or a correction under a ban. Earlier requests of the batch have left pending units.
+// uncounted returns the units that a check with a penalty has failed to count, because it has kept its limit. These are the units
+// of a served take that it would have refused, or of a charge or a refund under a ban. pending is the correction that is already
+// due for earlier requests of the batch.
 func (i *Item) uncounted(c *leaky.Check, o *txn.Outcome, pending int64) int64 {
 	switch action := i.txn.Action; {
 	case action.Takes() && o.ShadowRefused && !i.txn.Refused():

@@ -6,7 +6,7 @@ import "weir/limiter/engine"
 // states the wait under the present limit. A ban hides what a window has spent, so the request after it may have to
 // wait again.
 
-// shortenWaits corrects the waits of a refused request for the ends of its overrides.
+// shortenWaits lowers the waits of a refused request if the end of an override lets it pass earlier.
 func (l *Limiter) shortenWaits(item *Item) {
 	plan := &item.plan
 	if !plan.HasOverride() || plan.Action.Adjusts() {

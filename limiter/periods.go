@@ -1,7 +1,7 @@
 package limiter
 
 // Each period of a customer has a counter of its own, so all nodes must find the same one. If they did not, the
-// customer would have its limit twice. Four mechanisms see to that. Stored counts depend on each of them.
+// customer would have its limit twice. Four mechanisms ensure that. Stored counts depend on each of them.
 //
 //  1. The end in the fingerprint. The asking node computes the end of the period from the bucket's calendar, and mixes
 //     it into the check's fingerprint, see [leaky.Check.InPeriod]. The next period is simply another counter, and nothing is
@@ -10,7 +10,7 @@ package limiter
 //  2. Aliases of zones. Two zone databases can disagree about that end by an hour. So a check in a zone also carries its
 //     fingerprint without the end. A holder that lacks the counter tries the neighbouring ends, see [leaky.Zoned].
 //
-//  3. Edited calendars. A new zone or start in the policy would move the end, and so refill everybody. Instead the
+//  3. Edited calendars. A new zone or start in the policy would move the end, and so refill all customers. Instead the
 //     running period keeps its former end as its label in the fingerprint, and only ends at another time. Nodes exchange
 //     the history of these edits off the path of requests, see the packages engine and calendar.
 //
@@ -50,7 +50,7 @@ func (l *Limiter) resolvePeriods(ctx context.Context, p *engine.InForce, items [
 	var undecided []periodOf
 	for i, item := range items {
 		fair.Yield(i)
-		// A customer without a name is in its fullest period, which may be another one after a refund.
+		// A customer without a name continues its fullest period, and a refund can change which one that is.
 		if item.plan.Action.GivesBack() && slices.ContainsFunc(undecided, item.hasCountOf) {
 			items = items[:i]
 			break
@@ -66,12 +66,13 @@ func (l *Limiter) resolvePeriods(ctx context.Context, p *engine.InForce, items [
 	return items
 }
 
-// periodOf is one period of a request.
+// periodOf is one period of one request.
 type periodOf struct {
 	item *Item
 	step *policy.PeriodStep
 }
 
+// hasCountOf reports whether the request counts under the same key as another request's period.
 func (i *Item) hasCountOf(other periodOf) bool {
 	for n := range i.plan.Periods {
 		if i.plan.Periods[n].Key == other.step.Key {
@@ -90,7 +91,7 @@ func (i *Item) appendProposed(dst []periodOf) []periodOf {
 	return dst
 }
 
-// agreeOnPeriods replaces proposed periods by the choice of their owners.
+// agreeOnPeriods replaces each proposed period by the one that the owner of its partition chooses.
 func (l *Limiter) agreeOnPeriods(ctx context.Context, p *engine.InForce, periods []periodOf) {
 	list := make([]engine.Proposal, len(periods))
 	for i, of := range periods {
@@ -102,8 +103,8 @@ func (l *Limiter) agreeOnPeriods(ctx context.Context, p *engine.InForce, periods
 	}
 }
 
-// endPeriods cuts the waits in the request's outcomes to the ends of their periods. The holder of a reported counter was
-// told a later end, so that it keeps the count for the usage list.
+// endPeriods cuts the waits in the request's outcomes to the true ends of their periods. The check of a reported counter has a
+// later end, so that its holder keeps the count for the usage list.
 func (i *Item) endPeriods() {
 	for n := range i.plan.Periods {
 		s := &i.plan.Periods[n]
@@ -112,7 +113,8 @@ func (i *Item) endPeriods() {
 		}
 		left := i.plan.Conclude(s)
 		o := &i.txn.Outcomes[s.At]
-		if i.plan.Checks[s.At].Penalty != nil && o.Computed() { // its penalty may last longer, so the holder has seen to that
+		// A penalty may outlast the period. So the holder has already cut the count's own waits, by Penalty.PeriodLeft.
+		if i.plan.Checks[s.At].Penalty != nil && o.Computed() {
 			continue
 		}
 		o.ResetAfter = min(o.ResetAfter, left)

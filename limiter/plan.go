@@ -30,7 +30,8 @@ func (l *Limiter) plan(p *engine.InForce, planned []*Item, items []Item) []*Item
 
 func (l *Limiter) planItem(p *engine.InForce, item *Item) error {
 	plan := &item.plan
-	if l.engine.HashesKeys() { // a reported bucket would store the secret that an operator has typed
+	// An operator may type a key instead of its hash, and a reported bucket would store that secret.
+	if l.engine.HashesKeys() {
 		if err := l.customers.ValidateAPIKey(item.Request.Params[apikey.Param]); err != nil {
 			return err
 		}
@@ -54,9 +55,10 @@ func (l *Limiter) planItem(p *engine.InForce, item *Item) error {
 	return nil
 }
 
-// blockedFor returns for how long a block refuses the request: that of the caller, a wider one, or that of a param.
+// blockedFor returns for how long an operator's block refuses the request. That is the longest of the caller's block, a block of
+// a wider group such as its network, and a block of a param.
 func (l *Limiter) blockedFor(plan *policy.Plan, from *policy.Caller) time.Duration {
-	if plan.Action.Adjusts() { // a block does not forgive what the caller has used before
+	if plan.Action.Adjusts() { // A block does not forgive what the caller has used before.
 		return 0
 	}
 	blocked := l.engine.Cluster.Blocked(plan.Caller)
@@ -71,12 +73,13 @@ func (l *Limiter) blockedFor(plan *policy.Plan, from *policy.Caller) time.Durati
 
 // runPlans runs one transaction for each request, which gives each check its outcome.
 //
-// Holders know nothing of notices, overage or usage lists, and a further message for these would cost a round trip. So the checks that
-// go to the holders are edited to do that work, too. But the verdict, the answer and the statistics expect one check and one outcome
-// for each bucket of the plan, at the bucket's index and under its true rule. So each edit is undone afterwards:
+// runPlans edits the checks before it runs them, and edits them back afterwards. Holders know nothing of notices, overage or
+// usage lists, and a further message for these would cost a round trip. So the checks that go to the holders are edited to do
+// that work, too. But the verdict, the answer and the statistics expect one check and one outcome for each bucket of the plan, at
+// the bucket's index and under its true rule. So each edit is undone:
 //
-//   - addNoticeChecks inserts checks that read whether a threshold's notice has been sent. removeNoticeChecks takes them out, and keeps their values
-//     for [Limiter.notify].
+//   - addNoticeChecks inserts checks that read whether a threshold's notice has been sent. removeNoticeChecks takes them out, and
+//     keeps their values for [Limiter.notify].
 //   - liftLimits gives the highest limit to a period in shadow mode that has report or notify, because a holder counts no take beyond
 //     the limit. settleOverage restores the limit, and works out what it would have answered.
 //   - [Limiter.resolvePeriods] has already given the rule of a reported period a later end, so that the holder keeps the count for the

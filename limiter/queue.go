@@ -1,9 +1,9 @@
 package limiter
 
-// A request that waits for a slot is decided in full at its first ask, and when its turn has come. The asks between them
-// look only at the queues. Otherwise the caller's own waiting could make another bucket refuse it, start its penalty, or
-// end its session. The request gets its place with its second ask, so one that another bucket refuses leaves nothing in
-// a queue. Package shard has the queues.
+// A request that waits for a slot is decided in full at its first ask, and when its turn has come. The asks in between look only
+// at the queues. Otherwise the caller's own waiting could make another bucket refuse it, start its penalty, or end its session.
+// The request gets its place only with its second ask, so a request that another bucket refuses leaves nothing in a queue.
+// Package shard has the queues.
 
 import (
 	"context"
@@ -18,12 +18,13 @@ import (
 const (
 	// firstPause is the time from a request's first ask until it asks for its place.
 	firstPause = time.Millisecond
-	// silentPause is the pause of a waiter whose queue no node has answered for. The waiter goes on waiting whatever
+	// silentPause is the pause of a waiter if no node has answered for its queue. The waiter keeps waiting whatever
 	// on_unreachable says, because a short failure would otherwise admit or refuse a whole queue at once.
 	silentPause = 250 * time.Millisecond
 )
 
-// askQueues answers the requests that go on waiting, and returns the others.
+// askQueues asks the queues about the requests that are already waiting, and answers those that must wait longer. It returns all
+// other requests, which must be decided in full.
 func (l *Limiter) askQueues(ctx context.Context, f *formatter, items []*Item) []*Item {
 	var asks []*txn.Txn
 	for _, item := range items {
@@ -79,8 +80,8 @@ func (l *Limiter) goesOnWaiting(f *formatter, item *Item) bool {
 // hasPlace reports whether a holder has refused a check, but lets its request wait.
 func hasPlace(o *txn.Outcome) bool { return o.Cause == txn.Decided && o.Remedy == leaky.Queued }
 
-// mustWait reports whether a request that was decided in full must wait, and then writes its answer. It must if only queues with a
-// place for it have refused it. refusal is the index of a check that has refused it, or -1.
+// mustWait reports whether a request that was decided in full must wait, and then writes its answer. It must wait if all its
+// refusals come from queues that have a place for it. refusal is the index of a check that has refused it, or -1.
 func (l *Limiter) mustWait(f *formatter, item *Item, refusal int) bool {
 	if refusal < 0 || len(item.plan.Queued) == 0 {
 		return false
@@ -91,7 +92,7 @@ func (l *Limiter) mustWait(f *formatter, item *Item, refusal int) bool {
 		}
 	}
 	o := &item.txn.Outcomes[refusal]
-	if item.Request.Place != "" { // another request has been quicker
+	if item.Request.Place != "" { // Its turn had come, but another request has taken the slot.
 		l.answerAskAgain(f, item, refusal, o, o.RetryAfter)
 		return true
 	}
@@ -112,12 +113,13 @@ func (l *Limiter) answerAskAgain(f *formatter, item *Item, at int, o *txn.Outcom
 	f.Message = message
 	f.formatWaiting(at, o)
 	d.Degraded = item.txn.Degraded
-	d.Place, _ = l.engine.Keys.Holds().Hold(item.plan.Checks) // so a release with the place leaves the queues
+	// The place is also the hold, so a release with it leaves the queues.
+	d.Place, _ = l.engine.Keys.Holds().Hold(item.plan.Checks)
 	d.AskIn = min(pause, b.SlotWait-time.Duration(item.Request.Waited))
 }
 
-// endWaits counts the waits of the requests that have got their final answers. Those that are refused give up their places,
-// which would otherwise keep a free slot idle until they lapse, and any slot that an ask with a lost answer has taken.
+// endWaits counts the waits of the requests that have got their final answers. A refused request gives up its places, which would
+// otherwise keep a free slot idle until they lapse. It also releases any slot that it has taken in an ask whose answer was lost.
 func (l *Limiter) endWaits(ctx context.Context, p *engine.InForce, items []*Item) {
 	release := txn.Txn{Action: leaky.Release}
 	for _, item := range items {

@@ -7,7 +7,7 @@ import (
 	"weir/policy/fastjson"
 )
 
-// If something changes between a take and its refund:
+// These rules apply if something changes between a take and its refund:
 //
 //   - After a change of a cost, limit, plan or override, the units of the take return. In a window, they are a share of
 //     the take's limit.
@@ -24,7 +24,7 @@ import (
 //
 // A response waits for its refund, so a visitor who reads it to its end finds the units with the next request. Its rate
 // limit headers show the count before the refund. If the visitor leaves so early that the middleware skips the
-// application, the request is refunded, whatever refund_on lists. Every request stays counted if nobody reports its
+// application, the request is refunded, whatever refund_on lists. Every request stays counted if no client reports its
 // status, as in weir replay. A request that names its buckets, and lists one with
 // refund_on before another, is decided in mode all.
 

@@ -9,7 +9,8 @@ import (
 	"weir/policy"
 )
 
-// rejections counts the takes that were invalid because they lacked a value for a limit. Policies bound its size.
+// rejections counts the takes that were invalid because they lacked a value for a limit. Its keys come from the policy, so
+// callers cannot make it grow.
 type rejections struct {
 	counts sync.Map // counts maps a policy.Lack to an *atomic.Uint64.
 }
@@ -45,8 +46,8 @@ func (i *Item) isPreflight() bool {
 	return i.Request.Method == http.MethodOptions || strings.HasPrefix(i.Request.Route, http.MethodOptions+" ")
 }
 
-// isUnlistedMount reports whether a route such as "GET /api/*" falls to "*". The Go middleware asks for it if a nested mux
-// has no pattern for a request, which gets 404 in any case.
+// isUnlistedMount reports whether a route such as "GET /api/*" falls to "*". The Go middleware asks for such a route if a nested
+// mux has no pattern for a request. That request gets 404 in any case, so its rejection is not counted.
 func isUnlistedMount(p *policy.Policy, req *policy.Request) bool {
 	ns, err := p.In(req.Namespace)
 	if err != nil || !strings.HasSuffix(req.Route, "/*") {

@@ -6,13 +6,13 @@ import (
 )
 
 const (
-	maxShape = 96 // bytes, after which a shape gets no further segment
-	maxWord  = 32 // bytes
+	maxShape = 96 // maxShape is the length in bytes after which a shape gets no further segment.
+	maxWord  = 32 // maxWord is the length in bytes of the longest segment that is shown.
 )
 
-// appendShape appends what operators may see of a request's route, if the policy does not list it.
-// Paths can contain IDs and secrets, so most segments become "*". A route name, which the API server
-// chooses, keeps its words and parameters. A client's path keeps only its first word after /api and /v1.
+// appendShape appends the shape of a route that the policy does not list, which is what operators may see of it. Paths can
+// contain IDs and secrets, so most segments become "*". A route name, which the API server chooses, keeps its words and
+// parameters. A visitor's path keeps only its first word after /api and /v1.
 func (i *Item) appendShape(dst []byte) []byte {
 	start := len(dst)
 	method, path := cmp.Or(i.Method, i.Request.Method), cmp.Or(i.Target, i.Request.Path)

@@ -1,8 +1,9 @@
 package limiter
 
-// The requests of a batch take each step together, which saves round trips. But some steps read what earlier requests
-// leave behind: a charge has the plan of the take before it, and a peek must find the share that this take has moved. So
-// a batch is decided in stages, and such a request begins a new one. So does a request whose namespace has another on_unreachable.
+// The requests of a batch take each step together, which saves round trips. But some steps read what earlier requests leave
+// behind: a charge uses the plan of the take before it, and a peek must find the spent share that this take has moved to another
+// window. So a batch is decided in stages, and such a request begins a new stage. So does a request whose namespace has another
+// on_unreachable.
 
 import (
 	"slices"
@@ -11,7 +12,7 @@ import (
 	"weir/policy"
 )
 
-// nextStage returns the first of the items, and those after it that can take their steps together with it.
+// nextStage returns the longest prefix of the items that can take their steps together. It has at least one item.
 func (b *Batch) nextStage(items []*Item) []*Item {
 	if len(items) == 1 {
 		return items
@@ -21,7 +22,8 @@ func (b *Batch) nextStage(items []*Item) []*Item {
 	for n, item := range items {
 		// Each action needs rounds of its own anyway.
 		sameAction := item.plan.Action == first.plan.Action && item.Request.Known == first.Request.Known
-		sameLead := slices.Equal(item.leadingBuckets(), first.leadingBuckets()) // the executor takes these for all items first
+		// The executor takes the leading buckets of all items before any other bucket.
+		sameLead := slices.Equal(item.leadingBuckets(), first.leadingBuckets())
 		if !sameAction || !sameLead || !item.policy.RunsLike(first.policy) || b.windows.changedBy(item) {
 			return items[:n]
 		}
@@ -49,7 +51,7 @@ func (w *windowsInUse) add(item *Item) {
 	}
 }
 
-// changedBy reports whether a request looks for a spent share in another way than an earlier one of the stage.
+// changedBy reports whether a request depends on where an earlier request of the stage leaves a spent share.
 func (w windowsInUse) changedBy(item *Item) bool {
 	if len(w) == 0 {
 		return false
@@ -64,6 +66,8 @@ func (w windowsInUse) changedBy(item *Item) bool {
 	return false
 }
 
+// differsFrom is changedBy for one check. That is so if the check treats its own count differently than an earlier request does,
+// or looks for a share in a window in which an earlier request counts.
 func (w windowsInUse) differsFrom(c *leaky.Check) bool {
 	if leaves, used := w[c.Fingerprint]; used && leaves != (c.OtherWindows != nil) {
 		return true

@@ -20,19 +20,19 @@ import (
 //go:embed messages/*.json
 var messageFiles embed.FS
 
-// Keys of the catalogue, beside the codes of refusals. Every file in messages has all of them.
+// These are the keys of the catalogue, beside the codes of refusals. Every file in messages has all of them.
 const (
 	messageForbidden   = "forbidden"
 	messageRateLimited = "rate_limited"
-	messageLongWait    = "limit_reached" // replaces rate_limited, see rateLimited
+	messageLongWait    = "limit_reached" // It replaces rate_limited for a wait of an hour or more.
 	messageForm        = "invalid_form_body"
-	messageTooOften    = "changed_too_often" // for a form field whose code has no text of its own
-	messageInvalid     = "invalid_value"     // the same, without a wait
+	messageTooOften    = "changed_too_often" // It is for a form field whose code has no text of its own.
+	messageInvalid     = "invalid_value"     // It is the same without a wait.
 	messageMinutes     = "try_again_minutes"
 	messageSeconds     = "try_again_seconds"
 
-	waitHere   = "{wait}" // replaced by a sentence about the wait
-	numberHere = "{n}"    // in that sentence, replaced by the number
+	waitHere   = "{wait}" // waitHere is replaced by a sentence about the wait.
+	numberHere = "{n}"    // numberHere is replaced by the number in that sentence.
 )
 
 // catalogue holds the texts of refusals by locale.
@@ -94,8 +94,8 @@ func (c catalogue) in(locale, acceptLanguage string) *texts {
 	return c[policy.ChooseLocale(locale, acceptLanguage)]
 }
 
-// of returns the text for a refusal's code. Codes that only a policy defines have no text;
-// then it returns the text with the key otherwise. The wait is written in the given unit.
+// of returns the text for a refusal's code, with the wait in the given unit. Codes that only a policy defines have no text. For
+// those it returns the text whose key is otherwise.
 func (t *texts) of(code, otherwise string, unit policy.WaitUnit, wait millis) string {
 	text, ok := t.plain[code]
 	if !ok || unit == policy.WaitNone && strings.Contains(text, waitHere) {
@@ -113,7 +113,8 @@ func (t *texts) of(code, otherwise string, unit policy.WaitUnit, wait millis) st
 	return strings.ReplaceAll(text, waitHere, sentence)
 }
 
-// rateLimited returns the key of the default message for a wait. From an hour on, it does not speak of a moment.
+// rateLimited returns the key of the default message for a wait. A wait of an hour or more has its own, because the usual message
+// suggests a short wait.
 func rateLimited(wait millis) string {
 	if wait.duration() >= time.Hour {
 		return messageLongWait

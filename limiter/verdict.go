@@ -8,9 +8,9 @@ import (
 	"weir/limiter/engine"
 )
 
-// verdict returns which of n checks an answer reports as its refusal, or -1. It is the one with the longest wait,
-// because a client that returns earlier is refused again. Of waits that look equal it is the first: two
-// nodes do not read their clocks at one instant. wait reports whether a check competes.
+// verdict returns which of n checks an answer reports as its refusal, or -1. wait returns a check's wait, and whether the check
+// refuses. The longest wait wins, because a client that returns earlier is refused again. Among waits that are equal in
+// milliseconds the first wins, because two nodes do not read their clocks at one instant.
 func verdict(n int, wait func(i int) (_ time.Duration, refuses bool)) int {
 	at, longest := -1, millis(0)
 	for i := range n {
@@ -21,8 +21,9 @@ func verdict(n int, wait func(i int) (_ time.Duration, refuses bool)) int {
 	return at
 }
 
-// refusalOf returns the index of the check that a transaction reports as its refusal, or -1. With inOrder, it ignores the checks after
-// the first exhausted one. A check that has failed comes last, because an exhausted bucket refuses whatever that check would answer.
+// refusalOf returns the index of the check that a transaction reports as its refusal, or -1. With inOrder, it ignores the checks
+// after the first exhausted one. A check that a failure has refused ranks last, because an exhausted bucket refuses whatever that
+// check would answer.
 func refusalOf(t *txn.Txn, inOrder bool) int {
 	if !t.Refused() {
 		return -1
@@ -54,7 +55,7 @@ func reasonOf(t *txn.Txn, at int) Reason {
 	return ReasonBucket
 }
 
-// upTo returns the outcomes that an answer lists: those of a take end with the refusal at that index.
+// upTo returns the outcomes that an answer lists. For a take, they end with the refusal at that index.
 func upTo(t *txn.Txn, refusal int) []txn.Outcome {
 	if refusal >= 0 && t.Action.Takes() && !t.Each {
 		return t.Outcomes[:refusal+1]

@@ -20,12 +20,12 @@ import (
 	"weir/policy"
 )
 
-// A correction names one count as why and usage show it, and finds it in the same way as they do. It plans no request,
-// so neither the global bucket, a ban nor a billing day can lead it to another count.
+// A correction names one count as weir why and weir usage show it, and finds it in the same way as they do. It plans no request,
+// so the global bucket, a ban or a billing day cannot lead it to another count.
 
 // Correction asks for a refund or a reset of one count. The JSON names are those of POST /v1/correct.
 type Correction struct {
-	Action string            `json:"action"` // refund, reset, or peek, which only reads the count
+	Action string            `json:"action"` // Action is refund, reset, or peek, which only reads the count.
 	Bucket string            `json:"bucket"`
 	Key    map[string]string `json:"key"`
 	IP     string            `json:"ip"`    // IP is the address that the question to why had, if it had one.
@@ -42,13 +42,14 @@ type Correction struct {
 type Corrected struct {
 	Before int64 `json:"before"`
 	After  int64 `json:"after"`
-	// ShareOf is set if the limit of a rate limit is unknown. Before and After are then only shares of this number.
+	// ShareOf is set if the customer's limit in a rate limit is unknown. Before and After then only show the spent share, as
+	// parts of ShareOf.
 	ShareOf int64 `json:"share_of,omitzero"`
-	// Penalized means that the bucket's block_for refused the customer before. A reset has ended that.
+	// Penalized means that the bucket's block_for refused the customer before the correction. A reset ends that penalty.
 	Penalized bool `json:"penalized,omitzero"`
 }
 
-// The errors of [Service.Correct]. Only after ErrUnconfirmed may a count have changed.
+// These are the errors of [Service.Correct]. Only after ErrUnconfirmed may a count have changed.
 var (
 	ErrNoSuchCount = errors.New("weir shows no count with this key and period now; look at the customer again")
 	ErrAmbiguous   = errors.New("several counts have this key, because the bucket also counts by something that weir does not show; " +
@@ -163,7 +164,7 @@ func (c *Correction) validate(p *policy.Policy) (b *policy.Bucket, ends time.Tim
 	return b, ends, nil
 }
 
-// findCount returns the count that why shows for the correction's key, or usage for the previous period.
+// findCount returns the count that weir why shows for the correction's key, or that weir usage shows for the previous period.
 func (sv *Service) findCount(reader *engine.Reader, c *Correction, b *policy.Bucket, ends time.Time) (*engine.Count, error) {
 	q := Question{Subjects: c.Subjects(), IP: c.IP, Bucket: b.Name}
 	counts, _, _ := sv.countersOf(reader, &q)
@@ -182,7 +183,8 @@ func (sv *Service) findCount(reader *engine.Reader, c *Correction, b *policy.Buc
 		case isUnread(count):
 			return nil, ErrUnread
 		case isOtherPeriod:
-		case found == nil || !isInUse(found): // why shows an unused count only if the bucket has no other
+		// weir why shows an unused count only if the bucket has no other.
+		case found == nil || !isInUse(found):
 			found = new(*count)
 		case isInUse(count):
 			return nil, ErrAmbiguous
@@ -197,7 +199,8 @@ func (sv *Service) findCount(reader *engine.Reader, c *Correction, b *policy.Buc
 	if isRecorded := found.Name != "" && !found.Proposed; isRecorded {
 		return found, nil
 	}
-	for _, s := range q.Subjects { // the count was planned from these values, and a shortened one leads to another count
+	// The count was planned from these values, and a shortened value leads to another count.
+	for _, s := range q.Subjects {
 		if err := sv.validateSubject(s); err != nil {
 			return nil, fieldError("key", "%s", err.Detail)
 		}
@@ -214,7 +217,7 @@ func (sv *Service) apply(ctx context.Context, action leaky.Action, checks ...lea
 	return engine.Used(&t.Checks[0].Rule, &t.Outcomes[0]), !slices.ContainsFunc(t.Outcomes, isUndecided)
 }
 
-// inAllWindows returns a check, and those of the same count in the windows of other plans.
+// inAllWindows returns the check, followed by the checks of the same count in the windows of other plans.
 func inAllWindows(check leaky.Check) []leaky.Check {
 	if check.OtherWindows == nil {
 		return []leaky.Check{check}
@@ -246,8 +249,8 @@ func (c Corrected) describe(used int64, scope string) string {
 	return english.Number(used) + scope
 }
 
-// ForEachCustomer returns a change to a count once for the history of each customer in the count's key. Its name has
-// the other customers only if the bucket is reported, because weir stores no other keys in clear text.
+// ForEachCustomer returns a copy of a change for the history of each customer in the count's key. The name in each copy lists the
+// other customers only if the bucket is reported, because weir stores no other keys in clear text.
 func (sv *Service) ForEachCustomer(change history.Change, b *policy.Bucket, customers []Subject) (entries []history.Change) {
 	for _, s := range customers {
 		var others []string

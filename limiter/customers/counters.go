@@ -9,7 +9,8 @@ import (
 	"weir/policy"
 )
 
-// paced makes a reader give way to decisions, because operators' pages ask again and again.
+// paced makes a reader give way to decisions, because operators' pages ask again and again. It also makes the reader find periods
+// at their owners.
 func paced(r *engine.Reader) *engine.Reader {
 	r.Paced = true
 	r.AsksOwners = true
@@ -35,7 +36,7 @@ func hasReadableKey(c *engine.Count) bool {
 	return c.Key != "" || len(c.Bucket.Parts()) == 0
 }
 
-// withUnnamed yields the counts, and then those of the planned counters that they lack.
+// withUnnamed yields the counts, and then the planned counters that were not among them.
 func withUnnamed(counts iter.Seq[engine.Count], planned []policy.Counter, isSame func(a, b policy.Counter) bool) iter.Seq[engine.Count] {
 	return func(yield func(engine.Count) bool) {
 		lacking := slices.Clone(planned)

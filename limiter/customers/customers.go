@@ -1,5 +1,5 @@
-// Package customers has what operators ask about customers, and what they change: overrides, usage, the reasons for
-// refusals, the history of changes, previews and restores.
+// Package customers answers operators' questions about customers, and makes their changes. It covers overrides, usage, the
+// reasons for refusals, the history of changes, previews and restores.
 //
 // Other programs may not rely on this package: any release may change it.
 //
@@ -45,10 +45,10 @@ func New(e *engine.Engine) *Service {
 	return sv
 }
 
-// SetProxy names the proxy that has this node inside. p is nil for a node that runs by itself.
+// SetProxy describes the proxy inside which this node runs. p is nil for a node that runs by itself.
 func (sv *Service) SetProxy(p *engine.Proxy) { sv.engine.Proxy.Store(p) }
 
-// Bounds returns how full the sets are that all nodes share.
+// Bounds returns how close the sets that all nodes share, such as overrides and names, are to their bounds.
 func (sv *Service) Bounds() []bounds.Use {
 	set := sv.engine.Cluster.Records()
 	count := func(b bounds.Bound, t records.Table) bounds.Use {

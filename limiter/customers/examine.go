@@ -12,16 +12,15 @@ import (
 	"weir/policy"
 )
 
-// Usage, why and previews all read counts through one stream, engine.Read. It peeks at 512 counters at a time, and
-// stops when its context ends. Each caller keeps only what it needs: why the 200 fullest limits, usage 48 bytes for
-// each count, and a preview its totals and a few examples.
+// Usage, why and previews all read counts through one stream, engine.Read. It peeks at 512 counters at a time, and stops when its
+// context ends. Each caller keeps only what it needs: weir why keeps the 200 fullest limits, a usage list 48 bytes for each
+// count, and a preview its totals and a few examples.
 //
-// To explain why a customer is limited, the node reads the count in each bucket and each operation's rule whose key you
-// have named, and applies the current policy, exemptions and overrides.
+// To explain why a customer is limited, the node reads the count in each bucket and each operation's rule whose key the operator
+// has named. It applies the current policy, exemptions and overrides.
 //
-// A restarted node has forgotten its refusals. why still finds a spent limit if its key consists of the account, the
-// address or the params that you name, or if it is reported and contains them. The output names nodes that did not
-// answer.
+// A restarted node has forgotten its refusals. weir why still finds a spent limit if its key consists of the account, the address
+// or the params that the operator names, or if it is reported and contains them. The output names the nodes that did not answer.
 
 // Question has what an operator knows about a customer's requests.
 type Question struct {
@@ -92,8 +91,8 @@ func (sv *Service) Examine(ctx context.Context, q Question) (Findings, error) {
 	if err := r.Err(); err != nil {
 		return Findings{}, err
 	}
-	// The names show all counters of a customer only while there is room for them. A ban leaves none, so a bucket
-	// without any may still refuse.
+	// The names show all counters of a customer only while there is capacity for them. A ban leaves no name, so a bucket without
+	// any may still refuse.
 	if !sv.engine.NamesAreFull() && sv.engine.Gaps(false) == nil {
 		unknown = slices.DeleteFunc(unknown, func(b *policy.Bucket) bool { return hasCount[b] })
 	}
@@ -104,8 +103,8 @@ func (sv *Service) Examine(ctx context.Context, q Question) (Findings, error) {
 	return found, nil
 }
 
-// countersOf yields the counters of a question in their running periods. It also returns those among them that a request
-// would lead to, and the buckets whose keys need more than the question has.
+// countersOf yields the counters of a question in their running periods. It also returns the counters among them that a request
+// would lead to, and the buckets whose keys have parts that the question lacks.
 func (sv *Service) countersOf(r *engine.Reader, q *Question) (iter.Seq[engine.Count], []policy.Counter, []*policy.Bucket) {
 	planned, unknown := r.Policy.CountersFor(sv.engine.Keys, q.Subjects, q.IP, sv.engine.Arrival("", ""))
 	reported := slices.Values([]engine.Count(nil))
@@ -117,19 +116,22 @@ func (sv *Service) countersOf(r *engine.Reader, q *Question) (iter.Seq[engine.Co
 
 func (q *Question) asks(bucket string) bool { return q.Bucket == "" || q.Bucket == bucket }
 
-// searches reports whether the names of a bucket show counters of the subjects, whatever else its key has.
+// searches reports whether searching the names of a bucket finds the subjects' counters, whatever other parts its key has.
 func (q *Question) searches(b *policy.Bucket) bool {
 	isForeign := func(s Subject) bool { return !slices.Contains(b.Subjects(), s.Param) }
 	hasSubjects := len(q.Subjects) > 0 && !slices.ContainsFunc(q.Subjects, isForeign)
 	isVisitor := q.IP != "" && !slices.ContainsFunc(q.Subjects, func(s Subject) bool { return s.Param == "" })
-	listsOthers := isVisitor && slices.Contains(b.Subjects(), "") // its names are those of accounts
+	// The names in such a bucket belong to accounts, not to this visitor.
+	listsOthers := isVisitor && slices.Contains(b.Subjects(), "")
 	return b.Report && hasSubjects && !listsOthers && q.asks(b.Name)
 }
 
-// hidesApplications reports whether an account has further counters beside this one, which weir cannot list.
+// hidesApplications reports whether the account may have further counters beside this one, for the bearer tokens of applications,
+// which weir cannot list.
 func (r *examiner) hidesApplications(c policy.Counter) bool {
 	isBearer := c.Key.Value(names.Credential) == policy.CredentialBearer
-	listsAll := r.searches(c.Bucket) && c.Bucket.BlockFor == nil // a penalty can outlast the period that has a name
+	// A penalty can outlast the period that has a name.
+	listsAll := r.searches(c.Bucket) && c.Bucket.BlockFor == nil
 	return isBearer && !listsAll && engine.Enforces(r.Policy.Policy, c.Bucket)
 }
 
@@ -163,7 +165,7 @@ func (r *examiner) unexamined(unknown []*policy.Bucket, rules []string) (list []
 // maxStandings bounds the limits of one customer, who may have one for each value of another param.
 const maxStandings = 200
 
-// fullest returns the first limits that are worth showing, and how many more there are.
+// fullest returns the fullest limits that are worth showing, and how many more there are.
 func (r *examiner) fullest(counts iter.Seq[*engine.Count]) (limits []Standing, omitted int) {
 	var kept []ranked
 	keep := func(c ranked) {
@@ -174,7 +176,7 @@ func (r *examiner) fullest(counts iter.Seq[*engine.Count]) (limits []Standing, o
 		}
 	}
 	inUse := make(map[*policy.Bucket]bool)
-	unused := make(map[*policy.Bucket]ranked) // a bucket without any use shows one of its counters
+	unused := make(map[*policy.Bucket]ranked) // A bucket without any use shows one of its counters.
 	number := 0
 	for c := range counts {
 		number++
@@ -220,7 +222,7 @@ func heaviest(list []ranked) []ranked {
 	return list[:min(len(list), maxStandings)]
 }
 
-// isInUse reports whether the customer may have used a counter. The count of a bucket that all share does not say that.
+// isInUse reports whether the customer may have used a counter. Units in a bucket that all callers share are no evidence of that.
 func isInUse(c *engine.Count) bool {
 	isShared := len(c.Bucket.Parts()) == 0 && len(c.Bucket.Subjects()) == 0
 	isSpent := c.Used() > 0 && !isShared
@@ -229,11 +231,11 @@ func isInUse(c *engine.Count) bool {
 
 // isNotable reports whether a counter is worth showing although it is not in use.
 func (r *examiner) isNotable(c *engine.Count) bool {
-	const fewBuckets = 20 // a policy with many more would list hundreds of empty counters
+	const fewBuckets = 20 // A policy with many more would list hundreds of empty counters.
 	switch {
 	case r.refuses(c):
 		return true
-	case c.Key == "": // it is no customer's
+	case c.Key == "": // The counter belongs to no customer.
 		return false
 	case len(r.Policy.Buckets) <= fewBuckets, c.Check.Rule.Traits().Calendar:
 		return true

@@ -22,7 +22,7 @@ func (sv *Service) Owner(c *policy.Caller) uint64 {
 	return sv.engine.Policy().AccountHash(sv.engine.Keys, c)
 }
 
-// Value returns the hash of a param or a descriptor's entry, for a [Search]. The key of a check is a value without name.
+// Value returns the hash of a param or a descriptor's entry, for a [Search]. For the key of a check, name is empty.
 func (sv *Service) Value(name, value string) uint64 {
 	return sv.engine.Keys.Values(policy.Entry{Key: name, Value: value})
 }
@@ -35,7 +35,7 @@ func (sv *Service) SubjectHash(s Subject) uint64 {
 	return sv.Value(s.Param, s.Value)
 }
 
-// CallerOf returns the caller with a hash, if its account has a name or an override. It reads all of them.
+// CallerOf returns the caller with a hash, if its account has a name or an override. It searches all names and overrides.
 func (sv *Service) CallerOf(hash uint64) (_ policy.Caller, known bool) {
 	p := sv.engine.Policy()
 	n := 0
@@ -54,7 +54,7 @@ func (sv *Service) CallerOf(hash uint64) (_ policy.Caller, known bool) {
 		return false
 	}
 	for s := range sv.engine.Overrides.After(Subject{}, sv.engine.Now().UnixNano()) {
-		if s.Param != "" { // accounts come first
+		if s.Param != "" { // Accounts come first, so none is left.
 			break
 		}
 		if matches(s.Value, "") {

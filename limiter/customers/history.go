@@ -12,8 +12,8 @@ import (
 	"weir/limiter/customers/preview"
 )
 
-// historyTimeout is how long a change of a count or a block waits until disks have its history. After that the history
-// still spreads, and the operator gets an answer before being tempted to repeat a refund.
+// historyTimeout is how long a change of a count or a block waits until its history is on disk. After that the history still
+// spreads, but the operator gets an answer before being tempted to repeat a refund.
 const historyTimeout = 500 * time.Millisecond
 
 func (sv *Service) writeHistory(ctx context.Context, batch []records.Record) {
@@ -40,7 +40,7 @@ func (sv *Service) historyRecords(changes ...history.Change) []records.Record {
 	return batch
 }
 
-// overrideChange describes how one override replaces another. One of them may be nil.
+// overrideChange describes how one override replaces another. before is nil for a new override, and after is nil for a removal.
 func (sv *Service) overrideChange(origin history.Origin, before, after *Override) history.Change {
 	o := cmp.Or(after, before)
 	c := origin.Change(sv.SubjectHash(o.Subject), history.Set, o.Name)

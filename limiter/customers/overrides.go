@@ -17,14 +17,14 @@ import (
 )
 
 type (
-	Override = override.Override // what an operator has decided about one customer
-	Subject  = override.Subject  // that customer
+	Override = override.Override // Override is what an operator has decided about one customer.
+	Subject  = override.Subject  // Subject identifies that customer.
 )
 
 // ErrTooManyOverrides means that the cluster has no capacity for further overrides. Blocks still fit.
 var ErrTooManyOverrides = fmt.Errorf("a cluster holds at most %d overrides, or %d MiB of them; remove some first", records.MaxRecords, records.MaxBytes>>20)
 
-// ErrNoStorage means that no member would keep an override. An embedded node never returns it.
+// ErrNoStorage means that no member would save an override to disk. An embedded node never returns it.
 var ErrNoStorage = errors.New("a stop of all nodes would lose the override; " +
 	"start weir with --snapshot FILE, or for a trial with --in-memory")
 
@@ -133,7 +133,8 @@ func (sv *Service) RemoveOverride(ctx context.Context, by string, s Subject, nam
 	return wasSet, written, nil
 }
 
-// logSubject returns the attributes for an override. A param's value may be a secret, such as an API key.
+// logSubject returns the log attributes for an override. They have only a hash of the subject, because a param's value may be a
+// secret, such as an API key.
 func (sv *Service) logSubject(s Subject, name string) []any {
 	return []any{"param", s.Param, "subject_hash", fmt.Sprintf("%016x", sv.SubjectHash(s)), "name", name}
 }

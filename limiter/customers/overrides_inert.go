@@ -13,7 +13,8 @@ import (
 	"weir/policy"
 )
 
-// OverrideValidator returns a function that checks an override without a node, and accepts an end in the past.
+// OverrideValidator returns a function that validates an override without a node, and accepts an end in the past. The function
+// also returns the inert parts, which have no effect under the policy.
 func OverrideValidator(p *policy.Policy) func(*Override) (inert []*policy.FieldError, _ error) {
 	inertParts := InertParts(p)
 	return func(o *Override) ([]*policy.FieldError, error) {
@@ -31,7 +32,7 @@ type scope struct {
 	hasMonth, hasZone bool
 }
 
-// scopes compares overrides with a policy.
+// scopes has the scopes of all params of a policy, with which it finds the inert parts of overrides.
 type scopes struct {
 	policy  *policy.Policy
 	byParam map[string]*scope // byParam has the scope of each param that some bucket counts by. The key "" stands for accounts.
@@ -136,7 +137,8 @@ func (all scopes) whyAmountIsInert(s *scope, subject Subject, bucket string, amo
 	return ""
 }
 
-// suggestSubject returns the end of a message: how to name a customer of the bucket, or else which buckets to use.
+// suggestSubject returns a hint for the end of a message. It says how to name a customer of the bucket, or else which buckets to
+// use.
 func suggestSubject(b *policy.Bucket, s *scope) string {
 	subjects := b.Subjects()
 	switch {
@@ -148,7 +150,8 @@ func suggestSubject(b *policy.Bucket, s *scope) string {
 	return fmt.Sprintf("; name the customer by params.%s, as in --param %[1]s=VALUE", subjects[0])
 }
 
-// suggest returns the end of a message: the known name that was probably meant, or else all if they are few.
+// suggest returns a hint for the end of a message. It has the known name that was probably meant, or else all known names if they
+// are few.
 func suggest(name string, known []string) string {
 	switch hint := english.DidYouMean(name, known); {
 	case hint != "":

@@ -7,7 +7,7 @@ import (
 	"weir/policy"
 )
 
-// OverrideOf converts the JSON of an override, whose duration begins now. It checks only the form.
+// OverrideOf converts the JSON of an override. A duration in it begins at now. OverrideOf validates only the form.
 func OverrideOf(j *override.JSON, now time.Time) (o Override, err error) {
 	wrong := func(field, format string, args ...any) (Override, error) {
 		return o, fieldError(field, format, args...)

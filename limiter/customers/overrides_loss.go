@@ -2,8 +2,8 @@ package customers
 
 import "weir/internal/records/override"
 
-// ValidateUnnamed returns a *[policy.FieldError] if an override without a name would take something away from the one that it
-// replaces. Whoever leaves out the name most likely means to add to the customer's plan.
+// ValidateUnnamed returns a *[policy.FieldError] if an override without a name would remove a setting of the stored one, or make
+// a permanent one temporary. An operator who leaves out the name most likely means to add to the customer's plan.
 func (sv *Service) ValidateUnnamed(next *Override) error {
 	if next.Name != "" {
 		return nil
@@ -16,7 +16,7 @@ func (sv *Service) ValidateUnnamed(next *Override) error {
 		"to replace it, remove it first", override.Summarize(stored, nil))
 }
 
-// loses reports whether the next override lacks a setting of the stored one, or ends although that does not.
+// loses reports whether the next override lacks a setting of the stored one, or has an end although the stored one has none.
 func loses(stored, next *Override) bool {
 	switch {
 	case stored.Flags != nil && next.Flags == nil:

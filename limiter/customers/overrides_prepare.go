@@ -13,7 +13,7 @@ import (
 	"weir/policy"
 )
 
-// prepareOverrides checks a list, and returns its records.
+// prepareOverrides validates a list of overrides, and returns its records.
 func (sv *Service) prepareOverrides(ctx context.Context, author history.Origin, list []Override) ([]records.Record, OverridesSet, error) {
 	p := preparation{
 		index:           &sv.engine.Overrides,
@@ -44,6 +44,11 @@ func (sv *Service) prepareOverrides(ctx context.Context, author history.Origin, 
 }
 
 // preparation turns the overrides of one list into records.
+//
+// The difficult part is their times, because the later of two competing overrides wins. An unchanged override keeps its time, so
+// that a repeated import changes nothing. A changed override becomes the latest. But in an edited export, it would then overrule
+// an unchanged override further down in the list, which has won so far. So that override gets a new time, too, unless it would
+// then overrule others.
 type preparation struct {
 	index           *override.Index // index has the stored overrides.
 	now             time.Time
@@ -66,8 +71,8 @@ type subjectState struct {
 	raised []Override // raised has the stored overrides to which the list has given a later time so far, each with its former time.
 }
 
-// wouldLose reports whether the stored override o has overruled one that the list has since made the latest. If o is further
-// down in the list, then the list and the stored times agree that o is the later one, as in an edited export.
+// wouldLose reports whether the stored override o has overruled another override, to which the list has since given a later time.
+// o comes further down in the list. So the list and the stored times agree that o should win, as in an edited export.
 func (s *subjectState) wouldLose(o *Override) bool {
 	return slices.ContainsFunc(s.raised, func(r Override) bool { return r.At.Before(o.At) && compete(&r, o) })
 }
@@ -85,8 +90,9 @@ func compete(a, b *Override) bool {
 	return havePlans || haveDays || haveZones
 }
 
-// wouldOverrule reports whether a stored override would overrule one of some later ones if it became the latest. Those
-// that follow in the list keep their place by themselves, unless they would overrule another in turn.
+// wouldOverrule reports whether making the stored override o the latest would overrule one of the later stored overrides. An
+// override that follows in the list does not count, because it will get a new time as well. But what it would overrule in turn
+// does count.
 func (p *preparation) wouldOverrule(o *Override, later []Override) bool {
 	reached := []*Override{o}
 	for i := range later {
@@ -138,16 +144,17 @@ func (p *preparation) add(o Override) (r records.Record, _ *policy.FieldError) {
 	switch {
 	case isOvertaken && !p.wouldOverrule(&o, stored[at+1:]):
 		if isSame(o, stored[at]) {
-			o = stored[at] // with its author
+			o = stored[at] // The stored author stays.
 		}
 		o.At = state.next(p.now)
 		state.raised = append(state.raised, stored[at])
 		p.set.Changed++
-	case at >= 0 && isSame(o, stored[at]): // even if it is inert, so that an export can be imported
+	// An unchanged override is accepted even if it is inert, so that an export can be imported.
+	case at >= 0 && isSame(o, stored[at]):
 		o = stored[at]
 		p.set.Unchanged++
 	case at >= 0 && hasSameEffect(o, stored[at]):
-		o.At = stored[at].At // overrides are ordered by it
+		o.At = stored[at].At // The time stays, because it decides which override wins.
 		p.set.Changed++
 	default:
 		if err := p.validateSubject(o.Subject); err != nil {

@@ -15,14 +15,14 @@ import (
 	"weir/policy"
 )
 
-// Bounds of overrides. Each decision for a subject reads all its overrides, so they are few and small.
+// These are the bounds of overrides. Each decision for a subject reads all its overrides, so they must be few and small.
 const (
 	maxPerSubject = 16
-	maxTerms      = 64   // flags, limits or extras of one override
-	maxSubject    = 256  // bytes of a param's name or value, as in requests
-	maxName       = 64   // bytes of an override's name, and of its author
-	maxReason     = 256  // bytes
-	lastYear      = 2200 // of an end; Unix nanoseconds overflow in 2262
+	maxTerms      = 64   // maxTerms bounds the flags, the limits and the extras of one override.
+	maxSubject    = 256  // maxSubject bounds the bytes of a param's name or value, as in requests.
+	maxName       = 64   // maxName bounds the bytes of an override's name, and of its author.
+	maxReason     = 256  // maxReason is in bytes.
+	lastYear      = 2200 // lastYear bounds the end of an override, because Unix nanoseconds overflow in 2262.
 )
 
 func fieldError(field, format string, args ...any) *policy.FieldError {
@@ -58,18 +58,19 @@ func validateKey(s Subject, name string) *policy.FieldError {
 
 const untidy = "it has a space or an invisible character at one end, or a control character"
 
-// isUntidy reports whether a name has characters that come from copying it, and that nobody sees.
+// isUntidy reports whether a text has invisible characters, which usually come from copying it.
 func isUntidy(name string) bool {
 	invisible := func(c rune) bool { return unicode.IsSpace(c) || unicode.Is(unicode.Cf, c) }
 	return strings.TrimFunc(name, invisible) != name || strings.ContainsFunc(name, unicode.IsControl)
 }
 
-// isMiscopied reports whether the customer of an override has an untidy name, and neither a count nor another override.
+// isMiscopied reports whether the subject of an override is probably a copying mistake: its value is untidy, and it has neither a
+// count nor another override.
 func (sv *Service) isMiscopied(ctx context.Context, o *Override) bool {
 	if o.Blocked || !isUntidy(o.Subject.Value) || len(sv.Overrides(o.Subject)) > 0 {
 		return false
 	}
-	found, _ := sv.Examine(ctx, Question{Subjects: []Subject{o.Subject}}) // without an answer, it has no count
+	found, _ := sv.Examine(ctx, Question{Subjects: []Subject{o.Subject}}) // After an error, it has no count.
 	return !slices.ContainsFunc(found.Limits, func(s Standing) bool { return s.Used > 0 && len(s.Key) > 0 })
 }
 

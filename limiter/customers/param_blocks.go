@@ -16,6 +16,7 @@ const BlockName = "block"
 // BlocksParam reports whether a described override blocks a param's value, and the policy can apply that.
 func BlocksParam(j override.JSON) bool { return j.Blocked && len(j.Inert) == 0 }
 
+// noteParamBlocks keeps blockedParams up to date with the records of overrides.
 func (sv *Service) noteParamBlocks(batch []records.Record) {
 	for _, r := range batch {
 		s, name, _ := override.ParseKey(r.Key)

@@ -29,14 +29,15 @@ func (sv *Service) asStored(ctx context.Context, list []Override) ([]Override, e
 	batch, _, err := sv.prepareOverrides(ctx, history.Origin{}, list)
 	stored := make([]Override, 0, len(list))
 	for _, r := range batch {
-		o, _ := override.Decode(r.Key, r.Value) // it was just encoded
+		o, _ := override.Decode(r.Key, r.Value) // The record was just encoded.
 		stored = append(stored, o)
 	}
 	return stored, err
 }
 
-// PeriodEnd returns the value for the Until of an [Override] that ends with its customer's running period.
-func PeriodEnd() time.Time { return time.Date(10_000, time.January, 1, 0, 0, 0, 0, time.UTC) } // beyond RFC 3339
+// PeriodEnd returns the value for the Until of an [Override] that ends with its customer's running period. The value lies beyond
+// RFC 3339, so no real end equals it.
+func PeriodEnd() time.Time { return time.Date(10_000, time.January, 1, 0, 0, 0, 0, time.UTC) }
 
 // resolveEnds returns the list with an instant in place of each [PeriodEnd]. It refuses a block that is too long for
 // the role of its author.
@@ -54,6 +55,7 @@ func (sv *Service) resolveEnds(ctx context.Context, list []Override) ([]Override
 	return list, nil
 }
 
+// endWithPeriods returns the list with the end of the customer's running period in place of each [PeriodEnd].
 func (sv *Service) endWithPeriods(ctx context.Context, list []Override) ([]Override, error) {
 	var open []int
 	for i := range list {
@@ -66,7 +68,8 @@ func (sv *Service) endWithPeriods(ctx context.Context, list []Override) ([]Overr
 	}
 	list = slices.Clone(list)
 	for _, i := range open {
-		list[i].Until = time.Date(lastYear, time.January, 1, 0, 0, 0, 0, time.UTC) // valid until the true end is known
+		// This end passes validation, and is replaced below.
+		list[i].Until = time.Date(lastYear, time.January, 1, 0, 0, 0, 0, time.UTC)
 	}
 	stored, err := sv.asStored(ctx, list)
 	if err != nil {

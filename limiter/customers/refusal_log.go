@@ -17,14 +17,14 @@ import (
 // limited. It is safe for concurrent use.
 //
 // It has two halves, one for callers with an account and one for addresses. So a flood of new addresses
-// displaces no record of an account. A caller belongs to one page of its half. In a full page, a new
-// record replaces the one whose latest refusal is oldest. A full log takes 10 to 25 MB.
+// displaces no entry of an account. A caller belongs to one page of its half. In a full page, a new
+// entry replaces the one whose latest refusal is oldest. A full log takes 10 to 25 MB.
 //
-// It is only in memory, and leaves a node only for other nodes and the admin port. It has a hash of the account, and in
-// clear text the visitor's address, the application, the route, the bucket and the values of its params, up to 320
-// bytes and none with an @. Keys of /v1/check, descriptor values and e-mail addresses stay hashes. Of a path that falls
-// to "*" it keeps the first word, as in GET /v1/users/*; of an unlisted route name, the words and placeholders. With
-// --show-accounts it also has the accounts, including those that shadow mode would refuse.
+// The log is only in memory, and leaves a node only for other nodes and the admin port. It has a hash of the account. In clear
+// text it has the visitor's address, the application, the route, the bucket and the values of its params, up to 320 bytes and
+// none with an @. Keys of /v1/check, descriptor values and e-mail addresses stay hashes. A path that falls to "*" keeps its first
+// word, as in GET /v1/users/*. An unlisted route name keeps its words and placeholders. With --show-accounts the log also has the
+// accounts, including those that shadow mode would refuse.
 type refusalLog struct {
 	seed                maphash.Seed
 	accounts, addresses [logPages]logPage
@@ -33,22 +33,22 @@ type refusalLog struct {
 const (
 	logPages    = 1024
 	pageEntries = 16
-	remembered  = 10 * time.Minute // after the latest refusal
-	maxListed   = 100              // refusals in one answer
-	maxValues   = 8                // by which a record can be found
-	maxParams   = 320              // bytes of Refusal.Params
-	maxAddress  = 64               // bytes; a longer text is no address
+	remembered  = 10 * time.Minute // remembered is how long an entry stays after its latest refusal.
+	maxListed   = 100              // maxListed bounds the refusals in one answer.
+	maxValues   = 8                // maxValues bounds the values by which an entry can be found.
+	maxParams   = 320              // maxParams bounds the bytes of Refusal.Params.
+	maxAddress  = 64               // maxAddress is in bytes. A longer text is not an address.
 )
 
-// logPage keeps the tallies apart from the records, so that it finds one quickly: an attack causes
-// many refusals of known callers.
+// logPage holds the entries of some callers. It keeps their small counts in a separate slice, so that it finds an entry quickly:
+// an attack causes many refusals of known callers.
 type logPage struct {
-	mu      sync.Mutex // mu protects tallies and records.
+	mu      sync.Mutex // mu protects counts and entries.
 	counts  []repeats
-	entries []logEntry // entries[i] is the record whose refusals tallies[i] counts. Both are zero once they are erased.
+	entries []logEntry // entries[i] is the entry whose refusals counts[i] counts. Both are zero once they are erased.
 }
 
-// repeats identifies a record and counts its refusals.
+// repeats identifies an entry and counts its refusals.
 type repeats struct {
 	id    uint64 // id is a hash of the reason, the bucket, the caller, the namespace, the route and the address.
 	count uint64
@@ -64,7 +64,7 @@ type logEntry struct {
 	// wider is the hash of a wider block that would cover the caller: its network if it has no account, or all bearer tokens
 	// of the account if it uses one. It is 0 for other callers.
 	wider     uint64
-	values    []uint64 // values has the hashes by which a [Search] finds the record: up to maxValues of the key, and its placeholders.
+	values    []uint64 // values has the hashes by which a [Search] finds the entry: up to maxValues of the key, and its placeholders.
 	blockedBy uint64   // blockedBy is the hash of the blocked param that has refused the latest request, or 0.
 	// bucket is the policy's bucket as it was at the latest refusal. It is nil for operations, checks and descriptors.
 	bucket   *policy.Bucket
@@ -75,7 +75,7 @@ type logEntry struct {
 
 func newRefusalLog() *refusalLog { return &refusalLog{seed: maphash.MakeSeed()} }
 
-// add records a refused request, and returns the Params of its record.
+// add logs a refused request, and returns the Params of its entry.
 func (l *refusalLog) add(r *Refused, at time.Time, rules *policy.Policy, keys policy.Keys) string {
 	hasCaller := r.From.Account != "" || r.From.IP != ""
 	if r.Caller == 0 && hasCaller {
@@ -86,7 +86,7 @@ func (l *refusalLog) add(r *Refused, at time.Time, rules *policy.Policy, keys po
 		subject = cmp.Or(subject, countID(r.Check)>>1)
 	}
 	if subject == 0 {
-		return "" // no operator could ask for it
+		return "" // No operator could ask for this refusal.
 	}
 	half := &l.accounts
 	if r.From.Account == "" {
@@ -115,7 +115,7 @@ func (l *refusalLog) add(r *Refused, at time.Time, rules *policy.Policy, keys po
 		p.entries[i] = r.newEntry(at, rules, keys)
 	}
 	if known := &p.entries[i]; known.isOfOtherCount(r.Check) {
-		*known = r.newEntry(known.First, rules, keys) // an edit may have changed the parts of the key
+		*known = r.newEntry(known.First, rules, keys) // An edit may have changed the parts of the key.
 	}
 	t := &p.counts[i]
 	t.count++
@@ -130,13 +130,13 @@ func (l *refusalLog) add(r *Refused, at time.Time, rules *policy.Policy, keys po
 	return p.entries[i].Params
 }
 
-// isOfOtherCount reports whether the record is about another count of a policy's bucket than a check, which may be nil.
+// isOfOtherCount reports whether the entry is about a policy's bucket, but about another count than c. c may be nil.
 func (r *logEntry) isOfOtherCount(c *leaky.Check) bool {
 	return c != nil && r.bucket != nil && countID(c) != countID(&r.check)
 }
 
-// countID returns the fingerprint of a check. If its periods are so short that [leaky.Rule.IsSubMinutePeriod] is true, all of them get
-// the same one. One busy key would otherwise fill the log with a record for each second.
+// countID identifies the count of a check in the log. It is the fingerprint, except that all periods under a minute get the same
+// ID. One busy key would otherwise fill the log with an entry for each second.
 func countID(c *leaky.Check) uint64 {
 	if c.Rule.IsSubMinutePeriod() {
 		return cmp.Or(c.Zoned.Fingerprint, c.Fingerprint)
@@ -144,7 +144,8 @@ func countID(c *leaky.Check) uint64 {
 	return c.Fingerprint
 }
 
-// begin returns the index for a new record: the given one, a free one, or that of the oldest record.
+// begin resets a place of the page for a new entry, and returns its index. That is i unless it is negative, or else a free index,
+// or that of the oldest entry.
 func (p *logPage) begin(i int, id uint64) int {
 	switch {
 	case i >= 0:
@@ -175,7 +176,7 @@ func (l *refusalLog) pages() iter.Seq[*logPage] {
 	}
 }
 
-// erase erases the records that are too old, because they contain private data.
+// erase erases the entries that are too old, because they contain private data.
 func (l *refusalLog) erase(now time.Time) {
 	for p := range l.pages() {
 		p.mu.Lock()
@@ -188,7 +189,7 @@ func (l *refusalLog) erase(now time.Time) {
 	}
 }
 
-// of returns the records of a caller, an owner, an address or a network, the latest first.
+// of returns the entries of a caller, an owner, an address or a network, the latest first.
 func (l *refusalLog) of(hash uint64, now time.Time) []logEntry {
 	return l.latest(now, func(r *logEntry) bool { return r.isOf(hash) })
 }
@@ -198,7 +199,7 @@ func (r *logEntry) isOf(hash uint64) bool {
 	return r.owner == hash || r.caller == hash || r.address == hash || isInNetwork
 }
 
-// accountOf returns the Account in the records of a caller.
+// accountOf returns the Account in the entries of a caller.
 func (l *refusalLog) accountOf(caller uint64) string {
 	p := &l.accounts[caller%logPages]
 	p.mu.Lock()
@@ -211,10 +212,10 @@ func (l *refusalLog) accountOf(caller uint64) string {
 	return ""
 }
 
-// refusedCustomer has the Account and the Params of a record.
+// refusedCustomer has the Account and the Params of an entry.
 type refusedCustomer struct{ account, params string }
 
-// customers returns what the records say about customers in clear text.
+// customers returns what the entries say about customers in clear text.
 func (l *refusalLog) customers(now time.Time) (all []refusedCustomer) {
 	for p := range l.pages() {
 		p.mu.Lock()
@@ -229,7 +230,7 @@ func (l *refusalLog) customers(now time.Time) (all []refusedCustomer) {
 	return all
 }
 
-// latest returns the records that match, the latest first.
+// latest returns the entries that match, the latest first.
 func (l *refusalLog) latest(now time.Time, match func(*logEntry) bool) []logEntry {
 	order := func(a, b logEntry) int { return cmp.Or(b.Last.Compare(a.Last), cmp.Compare(a.Bucket, b.Bucket), -1) }
 	var found []logEntry

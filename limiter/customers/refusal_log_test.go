@@ -57,7 +57,7 @@ func TestFullPageForgetsOldestRefusal(t *testing.T) {
 	same(t, "remembered", l.routes("1001", noon), "99=1 0=2 15=1 14=1 13=1 12=1 11=1 10=1 9=1 8=1 7=1 6=1 5=1 4=1 3=1 2=1 ")
 }
 
-// After ten minutes without refusals, the count begins anew.
+// After ten minutes without refusals, the count starts again.
 func TestRefusalLogForgetsAfterTenMinutes(t *testing.T) {
 	l := newRefusalLog()
 	for _, minute := range []time.Duration{0, 9, 18} {

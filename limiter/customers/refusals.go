@@ -27,7 +27,7 @@ type Refusal struct {
 	// BlockedUntil is the end of the penalty that the bucket's block_for has started, if one lasts.
 	BlockedUntil time.Time `json:"blocked_until,omitzero"`
 
-	// Approximate means that the estimate of a full node would refuse such a request now.
+	// Approximate means that the approximate count of a full node would refuse such a request now.
 	Approximate bool `json:"estimated,omitzero"`
 
 	// OfCustomer means that the count with that penalty has an account or a param in its key.

@@ -41,12 +41,12 @@ type Refused struct {
 	// BlockedAmong has the params of the request if an operator has blocked one of them.
 	BlockedAmong policy.Params
 
-	showsAccount bool             // showsAccount is true if the record may keep the account in clear text.
+	showsAccount bool             // showsAccount is true if the entry may keep the account in clear text.
 	blockedBy    uint64           // blockedBy is the hash of the blocked param in BlockedAmong, or 0.
 	parts        []policy.KeyPart // parts has the parts of the key. It is nil for checks and descriptors.
 }
 
-// PeriodChoice is what has chosen the period and the limit of a request.
+// PeriodChoice has the facts that determined the period and the limit of a request.
 type PeriodChoice struct {
 	At         int64 // At is the time of the request, in Unix seconds.
 	BillingDay int
@@ -75,15 +75,15 @@ func (sv *Service) NoteRefusal(r *Refused) string {
 	return sv.refusals.add(r, sv.engine.Now(), sv.engine.Policy(), sv.engine.Keys)
 }
 
-// dropNeedless removes the placeholders from Params that must not become values of the record. The count does not have those
-// that the route's path lacks, and overrides would apply twice to those that are also in the key.
+// dropNeedless removes the placeholders from Params that must not become values of the log entry. A placeholder that the route's
+// path lacks is no part of the count. For one that is also in the key, overrides would apply twice.
 func (r *Refused) dropNeedless(p *policy.Policy) {
 	if r.OfPolicy == nil {
 		return
 	}
 	for _, name := range r.OfPolicy.Placeholders {
 		if !r.fills(p, name) || slices.Contains(r.OfPolicy.KeyParams, name) {
-			r.Params = maps.Clone(r.Params) // it is the request's
+			r.Params = maps.Clone(r.Params) // The map belongs to the request.
 			delete(r.Params, name)
 		}
 	}
@@ -118,8 +118,8 @@ func (r *Refused) params() string {
 	return ""
 }
 
-// escape encodes a text for a URL's query, but leaves the letters of all scripts as they are. Their codes would take
-// three times the room.
+// escape encodes a text for a URL's query, but leaves the letters of all scripts as they are. Their codes would take three times
+// the space.
 func escape(text string) string {
 	var b strings.Builder
 	for text != "" {
@@ -134,7 +134,7 @@ func escape(text string) string {
 	return b.String()
 }
 
-// newEntry returns the record that begins with this request.
+// newEntry returns the log entry that begins with this request.
 func (r *Refused) newEntry(at time.Time, rules *policy.Policy, keys policy.Keys) logEntry {
 	ip := clientip.Canonical(r.From.IP)
 	if len(ip) > maxAddress {

@@ -18,6 +18,7 @@ import (
 // calendars and former windows, and the names that a restore brings.
 type restorer struct{ *Service }
 
+// MergeNote adds the calendars and former windows of a backup's note to the policy in force, and returns the node's own note.
 func (sv restorer) MergeNote(note string) string {
 	sv.engine.AdoptSaved(note)
 	return sv.engine.Policy().EncodeWindows(0)
@@ -41,7 +42,7 @@ func (sv restorer) CheckNote(ctx context.Context, note string) (warnings []strin
 		if !sameCounters(saved, merged, b, now) {
 			warnings = append(warnings, fmt.Sprintf("the backup's counts of the running period may not apply to %q, because this cluster had another calendar first", b.Name))
 		}
-		if !b.Report && !sameCounters(own, merged, b, now) && counting() { // for reported buckets, see JoinCounters
+		if !b.Report && !sameCounters(own, merged, b, now) && counting() { // JoinCounters moves the units of reported buckets.
 			warnings = append(warnings, fmt.Sprintf("%q continues the running period of the backup's edited calendar, without the units that this cluster has counted in it so far", b.Name))
 		}
 	}
@@ -59,7 +60,7 @@ func (sv *Service) hasBuckets(ctx context.Context) bool {
 	return len(all) < len(sv.engine.Cluster.View().Members())
 }
 
-// sameCounters reports whether two policies count the bucket's running period under the same name, with any billing day.
+// sameCounters reports whether two policies count the bucket's running period under the same label, with any billing day.
 func sameCounters(p, q *policy.Policy, b *policy.Bucket, now time.Time) bool {
 	first, _ := p.Calendar(b)
 	second, _ := q.Calendar(b)
@@ -73,9 +74,12 @@ func sameCounters(p, q *policy.Policy, b *policy.Bucket, now time.Time) bool {
 	return true
 }
 
-// JoinCounters moves units to the periods of restored names. Without the backup's billing days, zones and edited
-// calendars, this cluster may have counted a customer in another period. The backup's own counts arrive later, so
-// none of them moves in the first restore.
+// JoinCounters moves units to the periods of restored names. Before the restore, this cluster lacked the backup's billing days,
+// zones and edited calendars, so it may have counted a customer in another period. The backup's own counts arrive later, so none
+// of them moves in the first restore.
+//
+// apart is the number of running restored periods that another name supersedes, so that their counts stay apart. unfinished
+// describes the moves that have failed.
 func (sv restorer) JoinCounters(ctx context.Context, chunk string) (apart int, unfinished []string, err error) {
 	entries, err := records.Split(chunk)
 	if err != nil {
@@ -90,7 +94,8 @@ func (sv restorer) JoinCounters(ctx context.Context, chunk string) (apart int, u
 			continue
 		}
 		b, known := p.BucketOf(n), sv.engine.Names.Periods(n.Fingerprint())
-		own := slices.IndexFunc(known, func(k names.Name) bool { return k.Label() == n.Label() }) // requests may have updated n
+		// Labels are compared, because requests may have updated the name.
+		own := slices.IndexFunc(known, func(k names.Name) bool { return k.Label() == n.Label() })
 		switch {
 		case b == nil || own < 0:
 		case !isRunning(p, b, known[own], now):
@@ -113,8 +118,8 @@ func isRunning(p *engine.InForce, b *policy.Bucket, n names.Name, now time.Time)
 	return p.Covering(b, []names.Name{n}, now) != ""
 }
 
-// displacedBy returns the other counters of a name's running period: those of the other known names, or else the
-// one that requests count in without a name.
+// displacedBy returns a move for each other counter of a name's running period. These are the counters of the other known names,
+// or else the counter in which requests count without a name.
 func displacedBy(p *engine.InForce, b *policy.Bucket, n names.Name, known []names.Name, now time.Time) (moves []*move) {
 	checks := func(n names.Name) []leaky.Check {
 		f := n.Fields()

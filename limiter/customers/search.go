@@ -14,8 +14,8 @@ import (
 	"weir/internal/records/names"
 )
 
-// Customers returns up to limit subjects whose value contains the text, whatever its letter case and accents: those with a
-// name or an override, and those among others. Values that equal the text come first.
+// Customers returns up to limit subjects whose value contains the text, whatever its letter case and accents. It searches the
+// subjects with a name or an override, and others. Values that equal the text come first.
 func (sv *Service) Customers(text string, limit int, others ...Subject) []Subject {
 	s := search{text: fold(text), limit: limit}
 	for known := range sv.engine.Names.All() {
@@ -39,7 +39,7 @@ func (sv *Service) RefusedCustomers(text string, limit int) []Subject {
 		if r.account != "" {
 			s.consider(Subject{Value: r.account})
 		}
-		params, _ := url.ParseQuery(r.params) // this node has encoded it
+		params, _ := url.ParseQuery(r.params) // This node has encoded the query.
 		for name := range params {
 			if value := params.Get(name); value != "" {
 				s.consider(Subject{Param: name, Value: value})
@@ -58,7 +58,7 @@ func fold(text string) string {
 		if isAccent := 0x300 <= c && c <= 0x36f; isAccent {
 			return -1
 		}
-		return unicode.ToLower(unicode.ToUpper(c)) // Σ has two small forms
+		return unicode.ToLower(unicode.ToUpper(c)) // Σ has two small forms.
 	}, norm.NFD.String(text))
 }
 

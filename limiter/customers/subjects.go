@@ -41,8 +41,8 @@ func (sv *Service) ValidateAPIKey(value string) *policy.FieldError {
 		"give the key itself with --key-stdin, as in weir why --key-stdin, or in the page's search")
 }
 
-// WithKeyOfAddress adds the params.key under which weir proxy counts a visitor without a key, if the question is about one.
-// A node outside the proxy adds it only if that key has a count or an override, because middleware sends other keys.
+// WithKeyOfAddress extends a question about an address by the params.key under which weir proxy counts a visitor without an API
+// key. A node outside the proxy adds it only if that key has a count or an override, because middleware sends other keys.
 func (sv *Service) WithKeyOfAddress(ctx context.Context, q Question) Question {
 	ip, isAddress := clientip.Parse(q.IP)
 	namesKey := slices.ContainsFunc(q.Subjects, func(s Subject) bool { return s.Param == apikey.Param })
@@ -55,7 +55,7 @@ func (sv *Service) WithKeyOfAddress(ctx context.Context, q Question) Question {
 	if sv.engine.HashesKeys() || len(sv.Overrides(key)) > 0 {
 		return withKey
 	}
-	found, _ := sv.Examine(ctx, withKey) // the caller notices an ended context
+	found, _ := sv.Examine(ctx, withKey) // The caller notices an ended context by itself.
 	if slices.ContainsFunc(found.Limits, func(s Standing) bool { return s.Key[key.Param] == key.Value && MayBeInUse(s) }) {
 		return withKey
 	}

@@ -54,7 +54,7 @@ func (sv *Service) Usage(ctx context.Context, q UsageQuery) (*UsageList, error) 
 	}
 	r := paced(sv.engine.NewListReader(ctx, backlogs...))
 	counts := sv.named(r, engine.Selection{Buckets: q.selects, Subjects: q.Subjects, Previous: q.Previous})
-	if len(q.Subjects) > 0 && !q.Previous { // a customer that has not counted yet has a limit, too
+	if len(q.Subjects) > 0 && !q.Previous { // A customer that has not counted yet has a limit, too.
 		counts = withUnnamed(counts, r.Policy.CountersOf(sv.engine.Keys, q.Subjects, sv.engine.Arrival("", "")), looksSame)
 	}
 	except := q.Except.fingerprints()
@@ -68,7 +68,7 @@ func (sv *Service) Usage(ctx context.Context, q UsageQuery) (*UsageList, error) 
 	list := &UsageList{policy: r.Policy.Policy, overrides: &sv.engine.Overrides, read: r.Now}
 	list.rows = make([]usageRow, 0, q.initialCapacity(sv.engine.Names.Len()))
 	for c := range r.Read(counts) {
-		if c.Name.Key() != c.Key { // the name is from before the bucket was reported
+		if c.Name.Key() != c.Key { // The name is from before the bucket was reported.
 			f := c.Name.Fields()
 			f.Key = c.Key
 			c.Name = f.Encode()
@@ -156,7 +156,7 @@ func (q *UsageQuery) parts(p *policy.Policy) (parts []string) {
 	return slices.Compact(parts)
 }
 
-// needsNames reports whether the query may select a counter that only its name leads to.
+// needsNames reports whether the query may select a counter that can be found only by its name.
 func (q *UsageQuery) needsNames(p *policy.Policy) bool {
 	return slices.ContainsFunc(p.Buckets, q.needsNamesOf)
 }
@@ -167,13 +167,13 @@ func (q *UsageQuery) needsNamesOf(b *policy.Bucket) bool {
 	return q.selects(b) && !isLookUp
 }
 
-// initialCapacity returns for how many rows a list should have room, if so many counters have names. A list that grew
-// would leave four times its size as garbage.
+// initialCapacity returns for how many rows a list should allocate memory, given the number of counters with names. A list that
+// grew step by step would leave four times its size as garbage.
 func (q *UsageQuery) initialCapacity(counters int) int {
 	if len(q.Subjects) > 0 || q.Above > 0 {
 		return 0
 	}
-	counters += counters / 64 // further ones may arrive
+	counters += counters / 64 // Further counters may arrive.
 	if q.Top > 0 && q.Top < counters/2 {
 		return 2 * q.Top
 	}
@@ -184,7 +184,8 @@ func validateUsageQuery(p *policy.Policy, q UsageQuery) error {
 	if err := p.RequireAvailable(q.Bucket); err != nil {
 		return err
 	}
-	if q.Bucket == "" && p.UnavailableNamespaces() != nil { // those may report what no other does, and the list will say so
+	// Those namespaces may have the only reported buckets, and the list will say that it lacks them.
+	if q.Bucket == "" && p.UnavailableNamespaces() != nil {
 		return validateKeys(q.Subjects)
 	}
 	var all, reported []string

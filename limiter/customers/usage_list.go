@@ -22,8 +22,11 @@ import (
 
 // UsageList has counts, the fullest first. It takes 48 bytes for each.
 type UsageList struct {
-	Unread  int // Unread is the number of counts for which no holder has answered. The list lacks them.
-	Waiting int // Waiting counts the names that have no record yet, and the dropped counts that may have had one. The list may lack them.
+	Unread int // Unread is the number of counts for which no holder has answered. The list lacks them.
+	// Waiting is 0 unless the list may lack customers whose names this node does not have. It adds up four causes: the names that
+	// have no record yet, the dropped counts that may have had a name, the members in Unconfirmed, and the namespaces in
+	// Unavailable. So a program need test only this field, and must subtract those two lengths to get a number of customers.
+	Waiting int
 	Omitted int // Omitted is the number of counts after the [UsageQuery].Top fullest.
 
 	// Unconfirmed has the living members whose names have not arrived in time. Each adds one to Waiting.
@@ -59,7 +62,7 @@ type UsagePosition struct {
 }
 
 func (r *usageRow) share() float64 {
-	if r.limit == 0 { // a ban is full
+	if r.limit == 0 { // A ban counts as full.
 		return 1
 	}
 	return float64(r.used) / float64(r.limit)
@@ -94,10 +97,10 @@ func (u *UsageList) overridesOf(n names.Name) *override.Index {
 	all := new(override.Index)
 	for _, s := range subjects {
 		for _, r := range u.ended[s] {
-			_ = all.Set(r.Key, r.Value) // the node has ignored an invalid one, too
+			_ = all.Set(r.Key, r.Value) // The node has ignored an invalid override, too.
 		}
 		for _, o := range u.overrides.Terms(s, 0).Overrides() {
-			_ = all.Set(o.Encode()) // it was just decoded
+			_ = all.Set(o.Encode()) // The override was just decoded.
 		}
 	}
 	return all
@@ -112,8 +115,8 @@ func (u *UsageList) After(p UsagePosition) int {
 	return i
 }
 
-// KeysUpTo returns the sum of the keys of all counts up to a position. It is the same in two lists if these have the
-// same counters there, in whatever order.
+// KeysUpTo returns a checksum of the counters up to a position, which is the sum of their keys. It is the same in two lists if
+// these have the same counters there, in whatever order.
 func KeysUpTo(u *UsageList, p UsagePosition) (sum uint64) {
 	for i := range u.After(p) {
 		sum += u.rows[i].fingerprint
@@ -121,8 +124,8 @@ func KeysUpTo(u *UsageList, p UsagePosition) (sum uint64) {
 	return sum
 }
 
-// Parts returns the sorted names of the parts that the keys have, omitted ones included. An empty list has those that
-// the policy gives to its buckets. The caller must not change them.
+// Parts returns the sorted names of the parts that the keys have, including the keys of omitted counts. An empty list has the
+// parts that the policy gives to its buckets. The caller must not change them.
 func (u *UsageList) Parts() []string { return u.parts }
 
 func (u *UsageList) mayLack(g records.Gathered) {
@@ -160,7 +163,7 @@ func (u *UsageList) rank(top int) {
 	}
 }
 
-// fingerprints returns those of the list's counters, sorted. A nil list has none.
+// fingerprints returns the sorted fingerprints of the list's counters. A nil list has none.
 func (u *UsageList) fingerprints() []uint64 {
 	if u == nil {
 		return nil

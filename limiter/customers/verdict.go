@@ -10,42 +10,43 @@ import (
 	"weir/policy"
 )
 
-// Verdict says whether a customer's next request would be refused, at one unit or its route's cost, and by what. The
-// command and the status page only put it into words.
+// Verdict says whether a customer's next request would be refused, at one unit or its route's cost, and by what. weir why and the
+// status page only put it into words.
 type Verdict struct {
 	State    State      `json:"state"`
 	Limits   []Standing `json:"limits"`   // Limits has the limits that refuse, or may do so.
 	Refusals []Refusal  `json:"refusals"` // Refusals has the refusals that would recur, unless one of the Limits stands for them.
 }
 
-// State is the essence of a [Verdict].
+// State summarizes a [Verdict].
 type State string
 
-// The states, the most severe first.
+// These are the states, the most severe first.
 const (
-	Blocked    State = "blocked" // by an operator
+	Blocked    State = "blocked" // An operator has blocked the customer.
 	Limited    State = "limited"
-	Unsure     State = "unsure" // a limit is assumed, a count is unread, or only some requests are refused
+	Unsure     State = "unsure" // A limit is assumed, a count is unread, or only some requests are refused.
 	NotLimited State = "not_limited"
 )
 
 // Judge returns the verdict on a customer with these limits and recent refusals, the latest first.
 //
-// A limit was read just now, as a request would read it, so it counts for more than a refusal. But only a refusal knows
-// the flags and the limit that requests bring to a bucket that is not reported.
+// A limit was read just now, as a request would read it, so it is better evidence than an earlier refusal. But only a refusal
+// shows which flags and limit the requests bring to a bucket that is not reported.
 func Judge(isBlocked bool, limits []Standing, refusals []Refusal) Verdict {
 	var certain, unsure Verdict
 	var known []Standing
 	for _, s := range limits {
 		latest := slices.IndexFunc(refusals, func(r Refusal) bool { return isCountOf(&s, &r) })
 		bringsNothing := latest >= 0 && refusals[latest].Plain
-		isPenalized := !s.BlockedUntil.IsZero() // whatever the limit is
+		isPenalized := !s.BlockedUntil.IsZero() // A penalty refuses whatever the limit is.
 		if latest >= 0 && refusals[latest].Route == "" {
-			s.Unlisted = false // its requests do name the bucket
+			s.Unlisted = false // The refused requests name the bucket, so it needs no route.
 		}
 		switch {
 		case s.Unread:
-		case len(s.Needs) > 0 && latest < 0: // a feature that the customer has neither bought nor tried
+		// This is a feature that the customer has neither bought nor tried.
+		case len(s.Needs) > 0 && latest < 0:
 		case s.Unlisted:
 			unsure.addIfRefusing(&s)
 		case !s.Assumed || bringsNothing || isPenalized:
@@ -89,7 +90,7 @@ func (v *Verdict) addIfRefusing(s *Standing) {
 
 func (v *Verdict) hasCause() bool { return len(v.Limits)+len(v.Refusals) > 0 }
 
-// isCountOf reports whether a limit has the counter that has refused.
+// isCountOf reports whether a limit describes the counter that has caused a refusal.
 func isCountOf(s *Standing, r *Refusal) bool {
 	if r.Bucket != s.Bucket {
 		return false
@@ -100,7 +101,7 @@ func isCountOf(s *Standing, r *Refusal) bool {
 			return false
 		}
 	}
-	params, _ := url.ParseQuery(r.Params) // a node has encoded it
+	params, _ := url.ParseQuery(r.Params) // A node has encoded the query.
 	for name := range params {
 		if s.Key[policy.PartOf(name)] != params.Get(name) {
 			return false

@@ -14,12 +14,12 @@ import (
 	"weir/rpc"
 )
 
-// Nodes must agree on the edits of calendars, because these name the counters of running periods, see
-// [calendar.Book]. A node asks the others before it decides by a new policy, and tells them of an edit
-// at once. Nodes that have missed each other find out by comparing digests.
+// Nodes must agree on the edits of calendars, because these determine the labels of running periods, and so their counters. Each
+// node keeps the edits in a [calendar.Book]. A node asks the others for their books before it decides by a new policy, and sends
+// them its own edit at once. Nodes that have missed an exchange find out by comparing digests.
 var (
-	calendarsQuery = query.New("calendars", bookCodec, bookCodec)          // the answer is the merged book
-	digestQuery    = query.New("calendars-digest", query.Text, query.Text) // the answer is the digest of the book
+	calendarsQuery = query.New("calendars", bookCodec, bookCodec)          // The answer is the merged book.
+	digestQuery    = query.New("calendars-digest", query.Text, query.Text) // The answer is the digest of the book.
 )
 
 var bookCodec = query.Codec[calendar.Book]{
@@ -60,7 +60,7 @@ func (e *Engine) LearnCalendars(ctx context.Context) {
 		peers = e.exchangeCalendars(ctx)
 	}
 	if ctx.Err() != nil {
-		return // the node stops; its peers may have edits that it has not heard of
+		return // The node is stopping, and its peers may have edits that it lacks.
 	}
 	e.adopt(ctx, peers, true, nil)
 	e.changing.Lock()
@@ -81,12 +81,12 @@ func (e *Engine) mayDiffer(ctx context.Context) bool {
 	f := e.InForce()
 	entries := slices.Collect(maps.Values(f.Calendars()))
 	if slices.ContainsFunc(entries, calendar.Entry.Overruled) {
-		return true // the node that overrules this one may have left
+		return true // The node that overrules this one may have left.
 	}
 	edited := slices.ContainsFunc(entries, func(r calendar.Entry) bool { return r.History.Edited() })
 	policiesDiffer := len(entries) > 0 && len(e.dissenters()) > 0
 	if !edited && !policiesDiffer {
-		return false // the calendars cannot differ, so send nothing
+		return false // The calendars cannot differ, so send nothing.
 	}
 	return e.digestsDiffer(ctx, f)
 }
@@ -104,8 +104,8 @@ func (e *Engine) digestsDiffer(ctx context.Context, f *InForce) bool {
 	return false
 }
 
-// dissenters returns the members that announce another policy than this node. Failed ones count,
-// because they may only be cut off.
+// dissenters returns the members that announce another policy than this node. It includes failed members, because they may only
+// be cut off.
 func (e *Engine) dissenters() []ring.Member {
 	view := e.Cluster.View()
 	self, _ := view.Member(e.Cluster.Self())
@@ -131,8 +131,8 @@ func (e *Engine) exchangeCalendars(ctx context.Context) (peers peerCalendars) {
 	return peers
 }
 
-// adopt reconciles the policy with the calendars of other nodes, and tells these if it has edited one.
-// next returns a policy to replace the one in force; it may be nil. loaded is as in [Engine.change].
+// adopt reconciles the policy with the calendars of other nodes, and sends them its book if that has changed a history. next
+// returns a policy to replace the one in force, and may be nil. loaded says that the policy is new to the node.
 func (e *Engine) adopt(ctx context.Context, peers peerCalendars, loaded bool, next func(*policy.Policy) *policy.Policy) {
 	edited := e.change(loaded, func(p *policy.Policy) *policy.Policy {
 		if next != nil {

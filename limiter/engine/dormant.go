@@ -1,7 +1,8 @@
 package engine
 
-// A node that has no valid file for a namespace still holds counts of it, for other nodes and for later. If it loses or drops
-// those, the lists of usage must say so once the file is valid again. See [policy.Policy.DormantQuotas].
+// A node that has no valid file for a namespace still holds its counts, for other nodes and for later. The quotas of such a
+// namespace are dormant, see [policy.Policy.DormantQuotas]. If the node loses or drops their counts, the lists of usage must say
+// so once the file is valid again.
 
 import (
 	"fmt"

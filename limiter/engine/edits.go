@@ -9,7 +9,7 @@ import (
 	"weir/policy"
 )
 
-// PolicyEdit tells operators what an edit of the policy does to the counts of a bucket.
+// PolicyEdit describes for operators what an edit of the policy does to the counts of a bucket.
 type PolicyEdit struct {
 	Kind   EditKind
 	Bucket string    // Bucket is the name of a bucket, or the label of a rule.
@@ -21,9 +21,9 @@ type PolicyEdit struct {
 type EditKind uint8
 
 const (
-	Refilled  EditKind = iota // the bucket begins anew
-	Kept                      // the running period keeps its counts under a new calendar
-	Overruled                 // the bucket counts by the calendar of other nodes
+	Refilled  EditKind = iota // The bucket starts again from 0.
+	Kept                      // The running period keeps its counts under a new calendar.
+	Overruled                 // The bucket counts by the calendar of other nodes.
 )
 
 const (
@@ -39,7 +39,7 @@ func (e *Engine) Edits() []PolicyEdit {
 	return slices.DeleteFunc(slices.Clone(e.edits), func(edit PolicyEdit) bool { return now.Sub(edit.At) >= editsKept })
 }
 
-// announce remembers edits and reports them. The caller must hold e.changing.
+// announce remembers edits for [Engine.Edits], and passes them to Config.Edited. The caller must hold e.changing.
 func (e *Engine) announce(edits []PolicyEdit) {
 	edits = edits[:min(len(edits), maxEdits)]
 	e.edits = slices.DeleteFunc(e.edits, func(old PolicyEdit) bool {
@@ -52,7 +52,7 @@ func (e *Engine) announce(edits []PolicyEdit) {
 	}
 }
 
-// editsBetween returns the edits of a change. loaded is as in [Engine.change].
+// editsBetween returns the edits that lead from one policy in force to the next. loaded says that the policy is new to the node.
 func editsBetween(before, after *InForce, loaded bool, now time.Time) (edits []PolicyEdit) {
 	refilled := make(map[string]bool)
 	if loaded {
@@ -78,17 +78,17 @@ func editsBetween(before, after *InForce, loaded bool, now time.Time) (edits []P
 	return edits
 }
 
-// calendarIsNews reports whether operators should hear of a bucket's edited calendar.
+// calendarIsNews reports whether a bucket's edited calendar must be announced to operators.
 func calendarIsNews(before, after *InForce, b *policy.Bucket, now time.Time) bool {
 	was, _ := before.Calendar(b)
 	is, _ := after.Calendar(b)
-	if !was.Own.IsZero() && was.Own != is.Own { // this node's file was edited
+	if !was.Own.IsZero() && was.Own != is.Own { // This node's file was edited.
 		return true
 	}
 	if was.Overruled() && !is.Overruled() {
 		return true
 	}
-	// Another node has made the edit. One that joins in May need not announce an edit of January.
+	// Another node has made the edit. A node that joins in May need not announce an edit of January.
 	last := is.History.Last()
 	editedInThisPeriod := after.PeriodEnd(b, 0, now).Equal(after.PeriodEnd(b, 0, time.Unix(0, last.Since)))
 	return editedInThisPeriod && last.Period != was.History.Last().Period

@@ -1,14 +1,17 @@
-// Package engine has what decisions and customer support both need: the policy in force, and the way to the counters.
+// Package engine has what both decisions and customer support need: the policy in force, and access to the counts.
 //
 // Other programs may not rely on this package: any release may change it.
 //
-// [Engine.InForce] returns the policy. A request keeps that one to its end, whatever is loaded meanwhile. Nodes
-// agree on edits of its calendars (calendars.go), and on the running period of each customer (proposals.go). names.go
-// keeps the names of reported customers within their bound.
+// [Engine.InForce] returns the policy. A request keeps that policy to its end, whatever is loaded meanwhile. Nodes agree on edits
+// of its calendars (calendars.go), and on the running period of each customer (proposals.go).
+//
+// Counts are stored under hashes. So a reported bucket also keeps a name for each customer and period: a replicated record that
+// has the readable key and the period's end. names.go keeps the names within their bound. If a list of usage lacks a customer or
+// some units, its period has a gap (names_gaps.go).
 //
 // [Engine.Run] takes transactions to the holders of their buckets. [Read] reads many counters for an operator.
 //
-// The package knows neither the requests of an API, nor texts for its clients, nor who has changed a customer.
+// The package knows nothing of the requests of an API, of texts for its clients, or of the history of customers.
 package engine
 
 import (
@@ -38,7 +41,7 @@ type Config struct {
 	Edited func([]PolicyEdit)
 }
 
-// Engine is the engine of one node. It is safe for concurrent use.
+// Engine has the policy in force on one node, and runs its transactions. It is safe for concurrent use.
 type Engine struct {
 	Config
 

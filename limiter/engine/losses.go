@@ -1,8 +1,8 @@
 package engine
 
-// A loss of counts, and the wait for a member that has not returned, end with the running periods. But lists of usage go on
-// showing those periods, so counts that are still missing at that end leave gaps. No gap is noted earlier, because it
-// would stay if the counts returned. So a loss leaves none if all nodes are down at its end.
+// A loss of counts, and the wait for a member that has not returned, end with the running periods. But lists of usage still show
+// those periods afterwards. So counts that are still missing at that end leave gaps. No gap is noted earlier, because it would
+// stay if the counts returned. As a consequence, a loss leaves no gap if all nodes are down at its end.
 
 import (
 	"context"
@@ -14,10 +14,11 @@ import (
 	"weir/policy"
 )
 
-const gapLead = 10 * time.Second // so that an export at the stroke of midnight finds the gaps
+// gapLead is how long before the end of a loss its gaps are noted, so that an export at the stroke of midnight finds them.
+const gapLead = 10 * time.Second
 
-// CountsEnd returns until when the counts of a policy's buckets matter if they are lost at an instant: until their periods
-// end. Buckets that drain make up for a loss by themselves, so they count for an hour at most.
+// CountsEnd returns until when it matters that the counts of a policy's buckets were lost at an instant. That is until their
+// periods end. Other buckets recover from a loss by themselves, so they matter for an hour at most.
 func CountsEnd(p *policy.Policy, at time.Time) time.Time {
 	var longest time.Duration
 	for _, b := range p.Buckets {
@@ -69,7 +70,7 @@ func (e *Engine) noteGapsAt(ctx context.Context, at time.Time) {
 	r := e.NewReader(ctx)
 	r.Now = at
 	r.Paced = true
-	for _, b := range r.Policy.Buckets { // the names may be lost, too
+	for _, b := range r.Policy.Buckets { // Each bucket gets a gap, because its names may be lost, too.
 		if b.Report {
 			e.noteGap(r.Policy.Policy, b, r.Policy.PeriodEnd(b, 0, at).Unix(), 0)
 		}
@@ -79,7 +80,7 @@ func (e *Engine) noteGapsAt(ctx context.Context, at time.Time) {
 			e.noteDormantGap(&q, q.Period.End(at).Unix())
 		}
 	}
-	for c := range r.Reported(Selection{}) { // customers may have billing days and zones
+	for c := range r.Reported(Selection{}) { // Customers may have periods of their own, by billing day or zone.
 		e.NoteGap(c.Name)
 	}
 }

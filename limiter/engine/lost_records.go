@@ -3,9 +3,10 @@ package engine
 // A node whose file of records is gone usually gets them back from its peers. But if all nodes have lost that file, the
 // overrides and names are gone, and the new records that soon follow would hide that.
 //
-// So such a node notes a mark with two instants from its snapshot: when its newest record was written, and when it last
-// saved. Another node removes the mark if it has had a record from between those instants. A node that had stopped, hung or
-// been cut off earlier has none, and lacks the later records. If no node has one, the mark stays until an operator dismisses it.
+// So such a node writes a loss record with two instants from its snapshot: when its newest record was written, and when it last
+// saved. Another node removes the loss record if it has had a record from between those instants. A node that had stopped, hung
+// or been cut off earlier has none, and so lacks the later records. If no node has one, the loss record stays until an operator
+// dismisses it.
 
 import (
 	"fmt"
@@ -17,22 +18,22 @@ import (
 	"weir/internal/records"
 )
 
-// A mark lies among the names, and never expires. Its key ends with the two instants, in Unix nanoseconds.
+// A loss record lies in the table of names, and never expires. Its key ends with the two instants, in Unix nanoseconds.
 const (
 	lostRecordsPrefix = gapPrefix + "lost records "
 	lostRecordsKey    = lostRecordsPrefix + "%d %d"
 )
 
-// lostRecords is what a node knows about these marks.
+// lostRecords is what a node knows about loss records.
 type lostRecords struct {
-	// byKey has a *lossRecord for the key of each mark's record.
+	// byKey maps the key of each loss record to its *lossRecord.
 	byKey sync.Map
-	// newestBeforeLosses is when the newest record was written that this node had at its last review without a mark, in Unix
+	// newestBeforeLosses is when this node's newest record was written, as of its last review that found no loss record, in Unix
 	// nanoseconds. That record may have expired since.
 	newestBeforeLosses atomic.Int64
 }
 
-// lossRecord is the content of a mark.
+// lossRecord is the content of a loss record.
 type lossRecord struct {
 	// newest is when the node's newest record was written, and saved is when the node last saved. Both are Unix nanoseconds.
 	newest, saved int64
@@ -40,7 +41,7 @@ type lossRecord struct {
 	isConfirmed atomic.Bool
 }
 
-// covers reports whether a record was written between the mark's instants. The instant 0 stands for no record.
+// covers reports whether a record was written between the two instants. The instant 0 stands for no record.
 func (l *lossRecord) covers(written int64) bool {
 	return max(l.newest, 1) <= written && written <= l.saved
 }
@@ -57,20 +58,21 @@ func (e *Engine) watchLostRecords(r records.Record) {
 // NoteLostRecords records that this node has started without the records that it had when it last saved. newest is
 // when the latest of them was written, or the Unix epoch if the snapshot does not say.
 func (e *Engine) NoteLostRecords(newest, saved time.Time) {
-	key := fmt.Sprintf(lostRecordsKey, newest.UnixNano(), max(newest.UnixNano(), saved.UnixNano())) // another clock may be ahead
+	// The newest record may come from a clock that is ahead.
+	key := fmt.Sprintf(lostRecordsKey, newest.UnixNano(), max(newest.UnixNano(), saved.UnixNano()))
 	loss := records.Record{Table: records.Names, Key: key, Urgent: true}
-	e.watchLostRecords(loss) // the note takes a moment
+	e.watchLostRecords(loss) // The record takes a moment to be written.
 	e.Cluster.RecordSync().Note(loss)
 }
 
-// ReviewLostRecords removes the marks whose records this node has, and confirms the others. A starting node calls it once it
-// has the records of its peers. Each mark costs a pass over all records.
+// ReviewLostRecords removes the loss records whose lost records this node has, and confirms the others. A starting node calls it
+// once it has the records of its peers. Each loss record costs a pass over all records.
 func (e *Engine) ReviewLostRecords() {
 	set := e.Cluster.Records()
 	newest := set.NewestChange()
 	earlier := e.lostRecords.newestBeforeLosses.Load()
 	for key, value := range e.lostRecords.byKey.Range {
-		newest = earlier // a mark is a record, too
+		newest = earlier // The newest record may be the loss record itself.
 		loss := value.(*lossRecord)
 		hasThem := loss.covers(earlier) || set.HasChangeBetween(loss.newest, loss.saved)
 		loss.isConfirmed.Store(!hasThem)

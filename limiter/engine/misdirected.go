@@ -1,7 +1,8 @@
 package engine
 
-// An application whose calls reach no namespace fails all its requests, and no bucket counts them. So the node remembers such
-// calls for its fault. Callers choose the names in them, so it keeps only a few, and none becomes the label of a metric.
+// If an application's calls name no valid namespace, all its requests fail, and no bucket counts them. So the node remembers such
+// calls, and shows them as a fault. Callers choose the names in them, so it keeps only a few, and none becomes the label of a
+// metric.
 
 import (
 	"maps"
@@ -47,8 +48,8 @@ func (e *Engine) NoteMisdirected(mistake string) {
 	m.until[mistake] = now.Add(misdirectedFor)
 }
 
-// Misdirected returns the sorted mistakes that [Engine.NoteMisdirected] has got within the last minute. If there were too
-// many, the last one stands for the rest.
+// Misdirected returns the sorted mistakes that [Engine.NoteMisdirected] has got within the last minute. If there were too many, a
+// last element stands for the rest.
 func (e *Engine) Misdirected() []string {
 	m := &e.misdirected
 	now := e.Now()

@@ -1,7 +1,7 @@
 package engine
 
-// A stranger can invent keys whose requests are all refunded. Each leaves a name, but must keep no customer out of the
-// usage list:
+// A visitor can invent keys whose requests are all refunded. Each key leaves a name, but these names must not keep a customer out
+// of the usage list:
 //
 //   - Near the bound (names_bounds.go), a node removes the names whose counts are 0 (names_unused.go).
 //   - A name that finds no capacity waits at its node, which looks at its count later. So does a removed name, at
@@ -9,7 +9,7 @@ package engine
 //   - If a name with a count waits in vain, a record says that the list of its period is incomplete (names_gaps.go).
 //     So it does if a full node drops a reported count (names_drops.go), or has no capacity for one.
 //
-// A count can read 0 although it is not, as during a split. One function says when that may be so (names_doubt.go).
+// A count can wrongly read 0, as during a split. [Engine.whyZerosMayBeFalse] says when that may be so.
 //
 // Only /v1/decide and forward auth record names. A name is unused if its customer has neither an override nor usage in
 // either period, as after an outsider's refunded requests. From seven eighths of the bound for names on, the nodes
@@ -38,6 +38,7 @@ import (
 	"weir/policy"
 )
 
+// watchNames keeps the index of names, and the gaps, up to date with the cluster's records.
 func (e *Engine) watchNames() {
 	e.gapRecords.keys = make(map[string]bool)
 	e.churns.byPeriod = make(map[periodID]*churn)
@@ -54,7 +55,8 @@ func (e *Engine) watchNames() {
 			default:
 				removed := e.Names.Delete(r.Key)
 				if hasExpired := r.Value != ""; removed != "" && !hasExpired {
-					e.wait(names.Name(strings.Clone(string(removed))), wasRemoved) // the original would keep its whole block
+					// The name is cloned, because the original would keep its whole block of memory alive.
+					e.wait(names.Name(strings.Clone(string(removed))), wasRemoved)
 				}
 			}
 		}
@@ -66,8 +68,8 @@ func (e *Engine) watchNames() {
 	})
 }
 
-// watchGapRecord follows a record that lies among the names, and says what lists or counts lack. All their keys begin with
-// the gapPrefix, so that a node takes none for a name, even of a kind that it does not know.
+// watchGapRecord handles a record that lies in the table of names, but says what lists or counts lack. The keys of all such
+// records begin with gapPrefix. So a node never mistakes one for a name, even if it does not know its kind.
 func (e *Engine) watchGapRecord(r records.Record) {
 	e.gapRecords.watch(r)
 	switch {
@@ -98,14 +100,15 @@ func (e *Engine) RecordName(s *policy.PeriodStep, n names.Name, expires, now tim
 	}
 }
 
-// wait lets a name wait for its record. If too many wait, it leaves a gap.
+// wait adds a name to the waiting names. If too many wait, it records a gap instead.
 func (e *Engine) wait(n names.Name, why waitCause) {
 	if !e.waiting.add(n, why, e.mostWaiting(why)) {
 		e.NoteGap(n)
 	}
 }
 
-// mustWait reports whether a period without a record gets none for now.
+// mustWait reports whether the name of a period that has no record must wait for capacity. A known customer waits only if the
+// table is full. A new customer also asks for a sweep.
 func (e *Engine) mustWait(s *policy.PeriodStep) bool {
 	if isKnown := s.HasOverride() || len(e.Names.Periods(s.Key)) > 0; isKnown {
 		return e.tableIsFull()
@@ -114,12 +117,14 @@ func (e *Engine) mustWait(s *policy.PeriodStep) bool {
 	return e.newNamesWait()
 }
 
-// newNamesWait reports whether the names of new customers wait, at this node and so probably at all.
+// newNamesWait reports whether the names of new customers must wait, at this node and so probably at all.
 func (e *Engine) newNamesWait() bool {
-	isFlooded := e.Cluster.Records().Size(records.Names).Markers >= e.MostCustomers() // each further name might leave another
+	// Each removed name leaves a marker, and each further name might leave another.
+	isFlooded := e.Cluster.Records().Size(records.Names).Markers >= e.MostCustomers()
 	return isFlooded || e.NamesAreFull()
 }
 
+// noteName queues the record of a name, and reports whether the queue has accepted it.
 func (e *Engine) noteName(n names.Name, expires time.Time) bool {
 	return e.Cluster.RecordSync().Note(records.Record{Table: records.Names, Key: n.RecordKey(), Value: string(n), Expires: expires})
 }
@@ -129,8 +134,8 @@ func expiryOf(b *policy.Bucket, n names.Name) time.Time {
 	return n.Expiry(b.Period.Length() + calendar.LongestShift)
 }
 
-// TidyNames looks up dropped and lost counts, removes unused names if that is due, and records those that wait. Calls
-// must not overlap.
+// TidyNames looks up dropped and lost counts, removes unused names if that is due, and records the names that wait. Calls must
+// not overlap.
 func (e *Engine) TidyNames(ctx context.Context) {
 	e.lookUpDrops(ctx)
 	e.watchLosses(ctx)
@@ -143,12 +148,13 @@ func (e *Engine) TidyNames(ctx context.Context) {
 		return
 	}
 	e.admitNames(ctx, e.waiting.list())
-	if e.isUnsettled() { // the same names may wait for hours, so a node rests between long looks
+	// The same names may then wait for hours, so the node rests after a long pass.
+	if e.isUnsettled() {
 		e.waiting.restsUntil = began.Add(min(20*time.Since(began), mergeTime))
 	}
 }
 
-// SettleNames records the names that wait, or else that lists lack them. A node calls it before it leaves, after
+// SettleNames records the names that wait, or else the gaps that they leave. A node calls it before it leaves, after
 // [Engine.Maintain] has returned.
 func (e *Engine) SettleNames(ctx context.Context) {
 	e.lookUpDrops(ctx)
@@ -156,17 +162,17 @@ func (e *Engine) SettleNames(ctx context.Context) {
 	e.endWaiting()
 	e.endChurns()
 	if e.hasReportedBucket() {
-		e.Cluster.FlushNotes(ctx) // the node then hands over what has not arrived
+		e.Cluster.FlushNotes(ctx) // The node later hands over the records that have not arrived.
 	}
 }
 
-// endWaiting records the names that still wait, or else gaps. While a count of 0 may be false, a stranger's name looks like a
+// endWaiting records the names that still wait, or else gaps. While a count of 0 may be false, an invented name looks like a
 // customer's, and no sweep frees capacity. So the names then exceed their bound, until the next sweep.
 func (e *Engine) endWaiting() {
 	mayExceed := e.isUnsettled() && !e.tableIsFull()
 	for _, w := range e.waiting.list() {
 		b := e.Policy().BucketOf(w.name)
-		if b == nil || w.cause == wasRemoved { // the other nodes look at a removed one, too
+		if b == nil || w.cause == wasRemoved { // A removed name also waits at the other nodes.
 			continue
 		}
 		if !mayExceed || !e.noteName(w.name, expiryOf(b, w.name)) {

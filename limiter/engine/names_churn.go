@@ -1,9 +1,9 @@
 package engine
 
-// The requests of one customer can bring different plans all the time, as from two APIs. Each must not cause a write, but the
-// name must end with the plan of the last one. So when a name churns, every node postpones its writes. It then also writes after
-// a take that agrees with the record, because another node may be about to write an earlier plan. Each node writes for the last
-// time churnDelay after its last take, so the last write of all has the last plan.
+// The requests of one customer can bring different plans all the time, as from two APIs. Its name then churns. Not every request
+// may cause a write, but the name must end with the plan of the last one. So while a name churns, every node postpones its
+// writes. A node then also writes after a take that agrees with the record, because another node may be about to write an earlier
+// plan. Each node writes for the last time churnDelay after its last take, so the last write of all has the last plan.
 
 import (
 	"cmp"
@@ -22,7 +22,8 @@ const (
 	churnChanges = 8
 	churnPause   = 15 * time.Second
 	churnDelay   = 3 * time.Second
-	maxChurns    = 1 << 15 // with 1 GiB of memory; the changes of further names are written at once
+	// maxChurns is how many names a node with 1 GiB of memory watches. The changes of further names are written at once.
+	maxChurns = 1 << 15
 )
 
 // churns has the names that have changed lately.
@@ -30,7 +31,7 @@ type churns struct {
 	// churning is the number of entries with enough changes. While it is 0, takes need no lock.
 	churning atomic.Int32
 
-	mu       sync.Mutex // protects byPeriod and its entries
+	mu       sync.Mutex // mu protects byPeriod and its entries.
 	byPeriod map[periodID]*churn
 }
 
@@ -80,7 +81,7 @@ func (e *Engine) noteChange(n names.Name) {
 	}
 }
 
-// forgetChanges forgets the changes of a name, so that it no longer counts as churning. The caller must hold q.mu.
+// forgetChanges resets the changes of a name, so that it no longer counts as churning. The caller must hold q.mu.
 func (q *churns) forgetChanges(c *churn) {
 	if c.changes >= churnChanges {
 		q.churning.Add(-1)
@@ -96,7 +97,7 @@ func (e *Engine) ConfirmName(b *policy.Bucket, n names.Name, now time.Time) {
 	}
 }
 
-// postponeName reports whether the name churns. The node then writes it later.
+// postponeName postpones the write of a name if it churns, and reports whether it has done so.
 func (e *Engine) postponeName(n names.Name, expires, now time.Time) bool {
 	q := &e.churns
 	if q.churning.Load() == 0 {
@@ -109,7 +110,7 @@ func (e *Engine) postponeName(n names.Name, expires, now time.Time) bool {
 		return false
 	}
 	if c.changes < churnChanges || c.hasPaused(now) {
-		c.postponed = "" // it is older than this take
+		c.postponed = "" // The postponed name is older than this take.
 		return false
 	}
 	e.Names.Postpone(n, now.Unix())

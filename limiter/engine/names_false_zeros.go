@@ -12,26 +12,26 @@ import (
 	"weir/ring"
 )
 
-// mergeTime is how long the counts of a member that is back may take to arrive.
+// mergeTime is how long the counts of a member may take to arrive after it has returned.
 const mergeTime = 10 * time.Second
 
-// asker says who wants to rely on counts of 0.
+// asker says who wants to rely on counts of 0. An operator accepts more risk than the node does by itself.
 type asker bool
 
 const (
-	byNode     asker = false // a sweep, or the waiting names
-	byOperator asker = true  // a purge, which also works while members are away
+	byNode     asker = false // The node sweeps, or looks at its waiting names.
+	byOperator asker = true  // An operator purges, which also works while members are away.
 )
 
-// disturbances remembers when a count of 0 could last be false. A doubt is any reason to fear that: a member joins, is away, is slow or
-// has a bad file, or counts are lost, dropped or being restored. During a doubt, a customer's name can look unused.
+// disturbances remembers when a count could last wrongly read 0, which would make a customer's name look unused. A disturbance is
+// any reason to fear that: a member joins, is away, is slow or has a bad file, or counts are lost, dropped or being restored.
 type disturbances struct {
 	mu   sync.Mutex // mu protects the fields below.
 	view *ring.View // view is the view at the last call of viewHasChanged, or nil before the first.
-	last time.Time  // last is when the node last found a doubt, by time.Now. It is zero if the node has found none.
+	last time.Time  // last is when the node last found a disturbance, by time.Now. It is zero if the node has found none.
 }
 
-// note notes that there is a doubt now.
+// note notes that there is a disturbance now.
 func (d *disturbances) note() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -53,10 +53,10 @@ func (d *disturbances) viewHasChanged(view *ring.View) bool {
 	return view != before
 }
 
-// whyZerosMayBeFalse returns why a count of 0 may be false, or "" if it can be trusted. Ask it before and after reading counts.
+// whyZerosMayBeFalse returns why a count of 0 may be false, or "" if it can be trusted. Call it before and after reading counts.
 //
-// A node trusts a 0 only if no member has given cause for doubt for mergeTime. An operator is held back only by counts
-// that are known to be missing. That is safe, because a removed name waits at each node until that node trusts its 0.
+// The node trusts a 0 only if there has been no disturbance for mergeTime. An operator is held back only by counts that are known
+// to be missing. That is safe, because a removed name waits at each node until that node trusts its 0.
 func (e *Engine) whyZerosMayBeFalse(ctx context.Context, who asker) (why string) {
 	if who == byOperator {
 		return missingCounts(e.Cluster.StatusOfAll(ctx))
@@ -65,13 +65,13 @@ func (e *Engine) whyZerosMayBeFalse(ctx context.Context, who asker) (why string)
 		return "counts may still be on their way"
 	}
 	why = e.askForDisturbances(ctx)
-	if why != "" && ctx.Err() == nil { // a caller's haste says nothing about the members
+	if why != "" && ctx.Err() == nil { // An ended context says nothing about the members.
 		e.disturbances.note()
 	}
 	return why
 }
 
-// isUnsettled reports whether members come or go, or there was another doubt within mergeTime. It asks no other node.
+// isUnsettled reports whether members come or go, or there was another disturbance within mergeTime. It asks no other node.
 func (e *Engine) isUnsettled() bool {
 	view := e.Cluster.View()
 	isAway := func(m ring.Member) bool { return m.State != ring.Active || e.Cluster.Circuit(m.Name) }
@@ -103,7 +103,8 @@ func (e *Engine) askForDisturbances(ctx context.Context) (why string) {
 	return missingCounts(all)
 }
 
-// missingCounts says which counts a member knows to be missing, or returns "". They may return.
+// missingCounts describes the counts that a member knows to be missing, and that may still arrive. It returns "" if there are
+// none.
 func missingCounts(all map[string]cluster.MemberStatus) string {
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		switch s := all[name]; {

@@ -13,11 +13,11 @@ import (
 	"weir/ring"
 )
 
-// The record of a gap lies among the names. Its key has the end of the period and the name of the bucket.
-// It expires when the next period ends.
+// The record of a gap lies in the table of names. Its key has the end of the period and the name of the bucket. It expires when
+// the next period ends.
 //
-// Names that wait are only in their node's memory. So while a customer's name waits, the node keeps a provisional gap,
-// whose key also names the node and its boot number. That gap counts only when the process is gone.
+// Waiting names are only in their node's memory, so a crash would lose them unnoticed. So while a customer's name waits, the node
+// keeps a provisional gap, whose key also has the node's name and boot number. That gap counts only when the process is gone.
 const (
 	gapPrefix         = "weir usage gap "
 	gapKey            = gapPrefix + "%d %q"
@@ -79,8 +79,8 @@ func (e *Engine) provisionalGap(p *policy.Policy, n names.Name) (_ records.Recor
 	return records.Record{Table: records.Names, Key: key, Expires: p.PeriodEnd(b, n.Fields().Day, time.Unix(ends, 0)), Urgent: true}, true
 }
 
-// isReal reports whether a gap is final, or is the provisional one of a node that has died or is cut off. A living node
-// answers for its waiting names itself, see [Engine.Backlogs].
+// isReal reports whether a gap is final, or is the provisional gap of a node that has died or is cut off. A living node reports
+// its waiting names itself, see [Engine.Backlogs].
 func (e *Engine) isReal(g gap) bool {
 	m, isMember := e.Cluster.View().Member(g.member)
 	return !isMember || m.Boot != g.boot || m.State == ring.Failed
@@ -89,7 +89,8 @@ func (e *Engine) isReal(g gap) bool {
 func (e *Engine) watchGap(r records.Record) {
 	defer e.noted.Delete(r.Key)
 	var g gap
-	fields, _ := fmt.Sscanf(r.Key, provisionalGapKey, &g.ends, &g.bucket, &g.boot, &g.member) // a final gap has only the first two
+	// A final gap has only the first two fields.
+	fields, _ := fmt.Sscanf(r.Key, provisionalGapKey, &g.ends, &g.bucket, &g.boot, &g.member)
 	if fields < 2 || r.Removed {
 		e.gaps.Delete(r.Key)
 		return
@@ -97,7 +98,7 @@ func (e *Engine) watchGap(r records.Record) {
 	e.gaps.Store(r.Key, g)
 }
 
-// Gaps returns the sorted names of the reported buckets whose running periods lack customers, or whose previous ones do.
+// Gaps returns the sorted names of the reported buckets that have a gap in a running period, or with previous in an ended one.
 func (e *Engine) Gaps(previous bool) (buckets []string) {
 	now := e.Now().Unix()
 	for _, value := range e.gaps.Range {
@@ -112,10 +113,11 @@ func (e *Engine) Gaps(previous bool) (buckets []string) {
 	return slices.Compact(buckets)
 }
 
-// DismissGaps makes all nodes forget that lists lack customers, also after a loss of records. It returns the number of
-// the records that have said so.
+// DismissGaps makes all nodes forget that lists lack customers, also after a loss of records. It returns the number of records
+// that it has removed.
 func (e *Engine) DismissGaps(ctx context.Context) (int, error) {
-	e.gather(ctx, e.Cluster.QueryTimeout(), e.DropsBacklog()) // a gap that comes too late is still reported after the dismissal
+	// A gap that arrives too late for this is still reported after the dismissal.
+	e.gather(ctx, e.Cluster.QueryTimeout(), e.DropsBacklog())
 	var batch []records.Record
 	for _, known := range []*sync.Map{&e.gaps, &e.lateReports, &e.lostRecords.byKey} {
 		for key, value := range known.Range {

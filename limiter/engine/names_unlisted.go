@@ -9,12 +9,12 @@ import (
 	"weir/policy"
 )
 
-// A count from before an edit added report has no name until its next request. A record says so until the last of these
-// periods has ended, also to nodes that start later. Its key ends with the name of the bucket.
+// If an edit adds report to a bucket, its earlier counts have no names until their next request. A record with unlistedPrefix
+// says so, also to nodes that start later, until the last of these periods has ended. Its key ends with the name of the bucket.
 const unlistedPrefix = gapPrefix + "unlisted "
 
-// A second record makes lists of usage incomplete. It lasts one period longer, for the list of the previous period, and an
-// operator can dismiss it without making previews trust the names.
+// A second record, with lateReportPrefix, makes lists of usage incomplete. It lasts one period longer, for the list of the
+// previous period. It is separate so that an operator can dismiss it without making previews trust the names.
 const lateReportPrefix = gapPrefix + "late report "
 
 // UnlistedUntil returns until when a reported bucket may have running counts without names, or zero if it has none.
@@ -55,14 +55,14 @@ func (e *Engine) noteReported(b *policy.Bucket, now time.Time) {
 	e.Cluster.RecordSync().Note(late)
 }
 
-// longestPeriod returns how long a period of the bucket can run on. Requests may have brought any billing day.
+// longestPeriod returns how long a running period of the bucket can still last. Requests may have brought any billing day.
 func longestPeriod(b *policy.Bucket) time.Duration {
 	length := b.Period.Length()
 	return length + min(length, calendar.LongestShift)
 }
 
-// IsReportedLate reports whether the running periods of a reported bucket may have begun before it was reported, or whether
-// the previous ones may have.
+// IsReportedLate reports whether the running periods of a bucket, or with previous the periods before them, may have begun before
+// the bucket was reported.
 func (e *Engine) IsReportedLate(b *policy.Bucket, previous bool) bool {
 	value, _ := e.lateReports.Load(lateReportPrefix + b.Name)
 	until, _ := value.(time.Time)

@@ -14,7 +14,8 @@ import (
 	"weir/policy"
 )
 
-// markerLasts must outlast the pushes and pulls that are under way. A name that comes back later does no harm.
+// markerLasts is how long the marker of a removed name is kept. It must outlast the pushes and pulls of records that are under
+// way. A name that comes back later does no harm.
 const markerLasts = time.Minute
 
 // removalPart is how many names a node removes at a time.
@@ -22,15 +23,17 @@ const removalPart = 1 << 14
 
 // sweeps says when a node looks for unused names by itself.
 type sweeps struct {
-	wanted    atomic.Bool // wanted is true if a new customer has come since the last sweep, or if a doubt or a failure has hindered one.
-	notBefore time.Time   // notBefore is the earliest start of the next sweep, by time.Now. Only TidyNames uses it, so it has no lock.
+	// wanted is true if a new customer has come since the last sweep, or if a disturbance or a failure has hindered one.
+	wanted    atomic.Bool
+	notBefore time.Time // notBefore is the earliest start of the next sweep, by time.Now. Only TidyNames uses it, so it has no lock.
 }
 
-// sweepNames removes the unused names from seven eighths of the bound on, so before the fault near_bound begins.
+// sweepNames removes the unused names once seven eighths of the bound are reached, which is before the fault near_bound begins.
 func (e *Engine) sweepNames(ctx context.Context) {
 	s, began := &e.sweeps, time.Now()
 	if e.isUnsettled() {
-		s.wanted.Store(true) // the node that has met the strangers may be gone by the end of it
+		// The node that has met the invented keys may be gone by the end of the disturbance.
+		s.wanted.Store(true)
 		return
 	}
 	held := e.Names.Len()
@@ -43,15 +46,16 @@ func (e *Engine) sweepNames(ctx context.Context) {
 		s.wanted.Store(true)
 		return
 	}
-	if len(found.keys) < held/100 { // the customers are real, so searches may take only a twentieth of the time
+	// Nearly all customers are real, so searches may take only a twentieth of the time.
+	if len(found.keys) < held/100 {
 		s.notBefore = began.Add(20 * time.Since(began))
 	}
 }
 
-// PurgeNames removes the unused names for an operator, or only counts them. If there are names but it finds none to remove,
-// it says why, in a text for people. Call it after [weir/cluster.Cluster.Purge], to make room for new customers.
+// PurgeNames removes the unused names for an operator, or with dryRun only counts them. If there are names but it finds none to
+// remove, it says why, in a text for people. Call it after [weir/cluster.Cluster.Purge], to free capacity for new customers.
 func (e *Engine) PurgeNames(ctx context.Context, dryRun bool) (removed int, whyNone string) {
-	e.settleDrops(ctx) // a purge has just dropped counts, and their gaps must outlast a crash
+	e.settleDrops(ctx) // A purge has just dropped counts, and their gaps must outlast a crash.
 	found := e.findUnused(ctx, byOperator)
 	if !dryRun {
 		err := e.removeNames(ctx, byOperator, found.keys)
@@ -59,7 +63,7 @@ func (e *Engine) PurgeNames(ctx context.Context, dryRun bool) (removed int, whyN
 			return 0, err.Error()
 		}
 		if err != nil {
-			return 0, "" // no name is left to explain
+			return 0, "" // No name is left, so there is nothing to explain.
 		}
 	}
 	switch {
@@ -75,21 +79,24 @@ func (e *Engine) PurgeNames(ctx context.Context, dryRun bool) (removed int, whyN
 
 // unusedNames are the names of the reported customers that have no override, and no usage in any period.
 type unusedNames struct {
-	// keys has the keys of the names' records, because a name would keep its whole block in memory. It is empty if doubt is set.
+	// keys has the keys of the names' records, because a name would keep its whole block in memory. It is empty if whyUnsure is
+	// set.
 	keys      []string
 	unread    int    // unread is the number of counts for which no holder has answered.
 	whyUnsure string // whyUnsure says why a count of 0 may be false, or is "".
 }
 
+// findUnused reads all counts of the reported customers without an override, and returns the names of those who have used
+// nothing.
 func (e *Engine) findUnused(ctx context.Context, who asker) (found unusedNames) {
 	if why := e.whyZerosMayBeFalse(ctx, who); why != "" {
 		return unusedNames{whyUnsure: why}
 	}
-	r := e.NewReader(ctx) // a name that it lacks merely stays
+	r := e.NewReader(ctx) // A name that the reader lacks merely stays.
 	var unused []string
-	var counter uint64 // the fingerprint of the present one
-	var inUse bool     // it has a count
-	var before int     // the length of unused without it
+	var counter uint64 // counter is the fingerprint of the present customer's counter.
+	var inUse bool     // inUse is true if one of its periods has a count.
+	var before int     // before is the length of unused without its names.
 	for c := range r.Read(r.withoutOverrides) {
 		if c.Unread() {
 			found.unread++
@@ -119,7 +126,8 @@ func (e *Engine) findUnused(ctx context.Context, who asker) (found unusedNames) 
 // withoutOverrides yields all periods of the reported customers without an override, customer by customer.
 func (r *Reader) withoutOverrides(yield func(Count) bool) {
 	hasOverride := func(s override.Subject) bool { return r.engine.Overrides.Terms(s, r.Now.UnixNano()) != nil }
-	isNeeded := func(n names.Name) bool { // one without a key keeps the calendar of an override
+	// A name without a key keeps the calendar of an override.
+	isNeeded := func(n names.Name) bool {
 		return n.Key() == "" || slices.ContainsFunc(policy.SubjectsOf(n.Key()), hasOverride)
 	}
 	var pacer fair.Pacer
@@ -145,10 +153,10 @@ func (c *Count) isEmpty() bool { return !c.Unread() && c.Used() == 0 }
 
 var errUnsettled = errors.New("counts may be on their way")
 
-// removeNames removes names on all nodes. Each brings back those whose counts are not 0 by then.
+// removeNames removes names on all nodes. Each node then reads their counts, and restores the names whose counts are no longer 0.
 //
-// A removed name takes more memory than a recorded one until a node has looked at its count. So all nodes look at one
-// part before the next is removed. During a doubt that would not help: a sweep then ends, and a purge goes on.
+// A removed name takes more memory than a recorded one until a node has read its count. So all nodes read one part before the
+// next is removed. During a disturbance that would free nothing: a sweep then ends, and a purge continues without it.
 func (e *Engine) removeNames(ctx context.Context, who asker, keys []string) error {
 	for len(keys) > removalPart {
 		if err := e.removePart(ctx, keys[:removalPart]); err != nil {
@@ -168,7 +176,8 @@ func (e *Engine) removeNames(ctx context.Context, who asker, keys []string) erro
 func (e *Engine) removePart(ctx context.Context, keys []string) error {
 	var batch []records.Record
 	for _, key := range keys {
-		if _, exists := e.Cluster.Records().Get(records.Names, key); exists { // other nodes may sweep at the same time
+		// Other nodes may sweep at the same time.
+		if _, exists := e.Cluster.Records().Get(records.Names, key); exists {
 			batch = append(batch, records.Record{Table: records.Names, Key: key, Removed: true, Expires: e.Now().Add(markerLasts)})
 		}
 	}

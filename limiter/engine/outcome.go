@@ -22,7 +22,8 @@ func Used(rule *leaky.Rule, o *txn.Outcome) int64 {
 // Debt returns the units that a bucket holds beyond its limit, rounded up.
 func Debt(rule *leaky.Rule, o *txn.Outcome) int64 {
 	remaining, resetAfter := o.Counted()
-	if o.Cause == txn.Approximated { // its units return later than those of a count
+	// The units of an approximate count return late, so its ResetAfter does not show a debt.
+	if o.Cause == txn.Approximated {
 		return o.Excess
 	}
 	if remaining > 0 || resetAfter <= rule.Window() || !rule.Traits().Owes() {
@@ -31,8 +32,8 @@ func Debt(rule *leaky.Rule, o *txn.Outcome) int64 {
 	return max(0, int64((resetAfter-1)/rule.Interval())+1-rule.Limit())
 }
 
-// RetryAfter returns the wait that a refused client is asked for. No wait helps a cost above the limit.
-// Such a client gets one window, like a banned one, so that it does not retry in a loop.
+// RetryAfter returns how long a refused client should wait. No wait helps a cost above the limit. Such a client gets one window,
+// or the rest of the period, so that it does not retry in a loop.
 func RetryAfter(rule leaky.Rule, r leaky.Result) time.Duration {
 	if r.Never && rule.Traits().Calendar {
 		return r.ResetAfter

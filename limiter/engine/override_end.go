@@ -10,20 +10,20 @@ import (
 	"weir/policy"
 )
 
-// LimitSource is what chooses the limit of a check, at any time.
+// LimitSource has what determines the limit of a check, so that the limit can be computed for any instant.
 type LimitSource struct {
 	Bucket   *policy.Bucket
 	Claim    policy.Claim
 	Subjects []override.Subject
 }
 
-// ShortenWait corrects a refusal if the check would pass earlier, because an override ends. The holder knows only the
-// present limit.
+// ShortenWait lowers the wait of a refusal if the check would pass earlier because an override ends. The holder cannot do that,
+// because it knows only the present limit.
 func (e *Engine) ShortenWait(from LimitSource, c *leaky.Check, o *txn.Outcome, now time.Time) {
-	if c.Penalty != nil { // the outcome does not say how much of its wait is a penalty
+	if c.Penalty != nil { // The outcome does not say how much of its wait is a penalty.
 		return
 	}
-	if o.Cause == txn.Approximated { // nor when the units of an estimate return
+	if o.Cause == txn.Approximated { // The outcome does not say when the units of an approximate count return.
 		return
 	}
 	ends := make([]int64, 0, 8)
@@ -44,6 +44,7 @@ func (e *Engine) ShortenWait(from LimitSource, c *leaky.Check, o *txn.Outcome, n
 	}
 }
 
+// limitAt returns the limit under the overrides that are in force at an instant in Unix nanoseconds.
 func (e *Engine) limitAt(from LimitSource, instant int64) policy.CustomerLimit {
 	terms := make([]*override.Terms, 0, 4)
 	for _, s := range from.Subjects {
@@ -54,7 +55,8 @@ func (e *Engine) limitAt(from LimitSource, instant int64) policy.CustomerLimit {
 	return from.Bucket.LimitFor(from.Claim, terms)
 }
 
-// waitUnder returns the wait of a refused check under a later limit, if its outcome shows that.
+// waitUnder returns the wait that a refused check would have under a later limit. known is false if that limit would refuse it,
+// too, for a time that the outcome does not show.
 func waitUnder(later policy.CustomerLimit, c *leaky.Check, o *txn.Outcome) (wait time.Duration, known bool) {
 	switch {
 	case later.Unlimited:
@@ -63,7 +65,7 @@ func waitUnder(later policy.CustomerLimit, c *leaky.Check, o *txn.Outcome) (wait
 		return 0, false
 	case !c.Rule.Traits().Drains:
 		return 0, c.Cost == 0 || Used(&c.Rule, o)+c.Cost <= later.Rule.Limit()
-	case c.Rule.Bans(): // it hides the spent share, so the next request must find out
+	case c.Rule.Bans(): // A ban hides the spent share, so the next request must find out.
 		return 0, true
 	}
 	// A new limit keeps the spent share, which drains in the present window until the next request.

@@ -17,13 +17,14 @@ func (e *Engine) PenaltyEnds(ctx context.Context, p *InForce, checks []leaky.Che
 
 // readPenalties calls found with the index of each check whose penalty lasts, and with its end.
 func (e *Engine) readPenalties(ctx context.Context, p *InForce, checks []leaky.Check, found func(i int, end time.Time)) {
-	const needsCapacity = false // so that only a penalty refuses, even on a full node
+	const needsCapacity = false // Then only a penalty refuses, even on a full node.
 	e.peekAtCostZero(ctx, p, checks, needsCapacity, func(i int, wait time.Duration) {
 		found(i, e.Now().Add(wait+time.Second-1).Truncate(time.Second).UTC())
 	})
 }
 
-// peekAtCostZero calls refused with the index of each check with block_for that refuses a cost of 0, and with its wait.
+// peekAtCostZero peeks at each check with block_for at a cost of 0, and calls refused with the index and the wait of each
+// refusal. With needsCapacity, a node that lacks capacity for the count or its penalty can refuse, too.
 func (e *Engine) peekAtCostZero(
 	ctx context.Context, p *InForce, checks []leaky.Check, needsCapacity bool, refused func(int, time.Duration),
 ) {

@@ -13,8 +13,9 @@ import (
 	"weir/rpc"
 )
 
-// With proposeQuery nodes agree on a customer's period, see limiter/periods.go. The question and the answer are lists of
-// proposals. They stay texts, so that a decision need not decode an answer that equals its question.
+// Two nodes can get a customer's first requests at once, with different billing days. So each proposes its period to the owner of
+// the counter's partition, and the first proposal wins (limiter/periods.go). The question and the answer of proposeQuery are
+// lists of proposals. They stay texts, so that a decision need not decode an answer that equals its question.
 var proposeQuery = query.New("names.propose", query.Text, query.Text)
 
 // Proposal is a name for a new period.
@@ -32,9 +33,9 @@ func (e *Engine) answerProposals(ctx context.Context, text string) (string, erro
 	return encodeProposals(list), nil
 }
 
-// Propose replaces each name by the choice of its owner. This node chooses for owners that do not answer.
+// Propose replaces each name by the choice of its partition's owner. If an owner does not answer, this node chooses instead.
 func (e *Engine) Propose(ctx context.Context, p *InForce, list []Proposal) {
-	if deadline, ok := ctx.Deadline(); ok { // leave time for the decision
+	if deadline, ok := ctx.Deadline(); ok { // The other half of the time is for the decision.
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)
 		defer cancel()
@@ -65,7 +66,7 @@ func (e *Engine) Propose(ctx context.Context, p *InForce, list []Proposal) {
 	left := len(byOwner)
 	for owner := range byOwner {
 		left--
-		if left == 0 { // so a single request starts no goroutine
+		if left == 0 { // A single request starts no goroutine.
 			settle(owner)
 		} else {
 			calls.Go(func() { settle(owner) })
@@ -74,7 +75,7 @@ func (e *Engine) Propose(ctx context.Context, p *InForce, list []Proposal) {
 	calls.Wait()
 }
 
-// askOwner has another node choose, and reports whether it did.
+// askOwner replaces the names by the choice of another node, and reports whether that node has answered.
 func (e *Engine) askOwner(ctx context.Context, owner string, list []Proposal) bool {
 	if owner == e.Cluster.Self() {
 		return false
@@ -84,7 +85,7 @@ func (e *Engine) askOwner(ctx context.Context, owner string, list []Proposal) bo
 	if err != nil {
 		return false
 	}
-	chosen, ok := list, true // as nearly always
+	chosen, ok := list, true // The owner nearly always accepts all proposals.
 	if answer != text {
 		chosen, ok = decodeProposals(answer)
 	}
@@ -104,13 +105,14 @@ func (e *Engine) askOwner(ctx context.Context, owner string, list []Proposal) bo
 	return true
 }
 
-// Choose replaces each name by that of a running period. If there is none, requests may have counted while weir
-// kept no name, under any billing day: before the bucket was reported, for example. Then the fullest of these counters goes on.
+// Choose replaces each proposed name by the name of the customer's running period. If no such name exists, the customer may still
+// have counted under any billing day while weir kept no name, as before the bucket was reported. Then the fullest of these
+// counters continues. If all are empty, the proposal is accepted.
 func (e *Engine) Choose(ctx context.Context, p *InForce, list []Proposal) {
 	now := e.Now().Unix()
 	var searches []*txn.Txn
-	var searched []*Proposal          // of each search
-	counters := make([]uint64, 0, 33) // the alternatives of a month
+	var searched []*Proposal          // searched has the proposal of each search.
+	counters := make([]uint64, 0, 33) // A month has up to 33 alternatives.
 	for i := range list {
 		proposed := &list[i]
 		n := proposed.Name
@@ -140,7 +142,7 @@ func (e *Engine) Choose(ctx context.Context, p *InForce, list []Proposal) {
 	}
 }
 
-// accept answers a proposal with a name, unless a concurrent one has won.
+// accept answers a proposal with the name n. If the request may count, n becomes the draft, unless a concurrent proposal has won.
 func (e *Engine) accept(proposed *Proposal, n names.Name, now int64) {
 	if proposed.Counts {
 		n = e.Names.Draft(n, now)
@@ -166,7 +168,7 @@ func (e *Engine) fullest(p *InForce, proposed names.Name, search *txn.Txn) names
 	return beginningAfter(ended, p, chosen)
 }
 
-// beginningAfter returns the name with a start that lies in none of the earlier periods.
+// beginningAfter returns the name with its start moved behind the earlier periods, so that they do not overlap.
 func beginningAfter(earlier []names.Name, p *InForce, n names.Name) names.Name {
 	f := n.Fields()
 	for _, other := range earlier {

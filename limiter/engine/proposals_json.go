@@ -19,11 +19,11 @@ func encodeProposals(list []Proposal) string {
 	for i, p := range list {
 		sent[i] = proposalJSON{[]byte(p.Name), p.Counts}
 	}
-	text, _ := json.Marshal(sent) // it cannot fail
+	text, _ := json.Marshal(sent) // Marshal cannot fail for these types.
 	return string(text)
 }
 
-// decodeProposals reads the result of encodeProposals, unless the list is empty.
+// decodeProposals reads the result of encodeProposals. It reports false if the text is invalid, or the list is empty.
 func decodeProposals(text string) (list []Proposal, ok bool) {
 	var received []proposalJSON
 	if err := json.Unmarshal([]byte(text), &received); err != nil {

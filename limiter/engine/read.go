@@ -13,8 +13,8 @@ import (
 	"weir/policy"
 )
 
-// Reader is one look of an operator at the counts, under one policy and at one instant. Usage, why and previews all
-// read through it. Its streams end with its context, so check [Reader.Err] after them. It is not safe for concurrent use.
+// Reader reads counts for one question of an operator, under one policy and at one instant. Usage, why and previews all read
+// through it. Its streams end early with its context, so check [Reader.Err] after them. It is not safe for concurrent use.
 type Reader struct {
 	Policy *InForce
 	Now    time.Time
@@ -22,7 +22,8 @@ type Reader struct {
 
 	// Paced makes a search of the names rest between slices of work. It then takes longer, and delays decisions less.
 	Paced bool
-	// AsksOwners finds the period of a proposed name as a decision would, at its owner. Otherwise this node finds it.
+	// AsksOwners makes the reader ask the owner for the period of a proposed name, as a decision would. Otherwise this node finds
+	// it.
 	AsksOwners bool
 	// WithPenalties makes [Read] set the PenaltyEnd and UnstoredPenalty of each count.
 	WithPenalties bool
@@ -36,8 +37,8 @@ func (e *Engine) NewReader(ctx context.Context) *Reader {
 	return e.newReader(ctx, e.Cluster.QueryTimeout())
 }
 
-// NewListReader returns a reader for a list. It waits for the names that any member has now, also in the backlogs, for
-// up to half of the context's time.
+// NewListReader returns a reader for a list that must be complete. It first waits for the names that any member has now, also in
+// the backlogs, for up to half of the context's time.
 func (e *Engine) NewListReader(ctx context.Context, backlogs ...records.Backlog) *Reader {
 	wait := timing.Gathering
 	if deadline, ok := ctx.Deadline(); ok {
@@ -53,6 +54,7 @@ func (e *Engine) newReader(ctx context.Context, wait time.Duration, backlogs ...
 	return r
 }
 
+// gather waits for a limited time until this node has the records of the other members, and returns what it still lacks.
 func (e *Engine) gather(ctx context.Context, wait time.Duration, backlogs ...records.Backlog) records.Gathered {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
@@ -62,7 +64,7 @@ func (e *Engine) gather(ctx context.Context, wait time.Duration, backlogs ...rec
 // Err returns an error if the context has ended, so that a stream may lack counters.
 func (r *Reader) Err() error { return r.ctx.Err() }
 
-// Count is a counter on its way through [Read].
+// Count is a counter that [Read] reads, with the results of that reading.
 type Count struct {
 	policy.Counter
 	// Proposed means that Name is a guess. The customer may have counted under another billing day, so Read looks
@@ -121,7 +123,7 @@ func Read[T any](r *Reader, elements iter.Seq[T], countOf func(*T) *Count, adjus
 // Only yields the elements that are wanted. wanted may change them.
 func Only[T any](elements iter.Seq[T], wanted func(*T) bool) iter.Seq[T] {
 	return func(yield func(T) bool) {
-		var element T // one for all, because it escapes
+		var element T // All iterations share one variable, because it escapes to the heap.
 		for element = range elements {
 			if wanted(&element) && !yield(element) {
 				return
@@ -191,7 +193,7 @@ func (r *Reader) peek(t *txn.Txn, counts []*Count) {
 		return
 	}
 	for i, c := range counts {
-		if !c.Check.Shadow { // an unlimited plan ignores a penalty
+		if !c.Check.Shadow { // An unlimited plan ignores a penalty.
 			t.Checks[i].Penalty = c.Penalty()
 		}
 	}

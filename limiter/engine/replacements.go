@@ -1,8 +1,9 @@
 package engine
 
-// An edit that gives a running quota another name, key or length lets all its customers begin anew. A node cannot refuse
-// such a policy, because the verdict would depend on what that node has loaded before. So each node that sees the edit
-// notes a record, and all nodes report it until an operator changes back or dismisses it, or the old counts have ended.
+// An edit that gives a running quota another name, key or length refills all its customers, which is usually a mistake. A node
+// cannot refuse such a policy, because the verdict would depend on what that node has loaded before. So each node that sees the
+// edit writes a record. All nodes then report a fault until an operator changes back or dismisses it, or the old counts have
+// ended.
 
 import (
 	"cmp"
@@ -17,7 +18,7 @@ import (
 	"weir/policy"
 )
 
-// These records lie among the names, and their keys have all their content.
+// These records lie in the table of names, and their keys hold all their content.
 const (
 	replacementPrefix = gapPrefix + "replaced quota "
 	replacementKey    = replacementPrefix + "%s %x %x %d %d %q"
@@ -29,10 +30,10 @@ type replacementKind string
 const (
 	// replaced is an edit that has left the counts of a quota behind.
 	replaced replacementKind = "edit"
-	// changedBack is the edit that undoes one. It is no fault, but lists of usage lack what was counted in between.
+	// changedBack is an edit that undoes a replacement. It is no fault, but lists of usage lack what was counted in between.
 	changedBack replacementKind = "return"
-	// dismissed ends the earlier records about the same two quotas. Removing those would not do, because a node that was
-	// down notes its edit when it starts with its old snapshot.
+	// dismissed ends the earlier records about the same two quotas. Removing those records would not suffice, because a node that
+	// was down writes its own when it starts with its old snapshot.
 	dismissed replacementKind = "dismissal"
 )
 
@@ -70,7 +71,7 @@ func (e *Engine) watchReplacement(record records.Record) {
 	e.replacements.Store(strings.Clone(record.Key), r)
 }
 
-// undismissed returns the latest record for each two quotas, unless that is a dismissal.
+// undismissed returns the latest record for each pair of quotas, unless that record is a dismissal.
 func (e *Engine) undismissed() []replacement {
 	var all, latest []replacement
 	for _, r := range e.replacements.Range {
@@ -87,8 +88,8 @@ func (e *Engine) undismissed() []replacement {
 	return slices.DeleteFunc(latest, func(r replacement) bool { return r.kind == dismissed })
 }
 
-// NoteReplacements records the [policy.Policy.Replacements] of the policy in force, whose predecessor was last in force at
-// that instant. A reload does so by itself; a starting node must, with the time of its snapshot.
+// NoteReplacements records the [policy.Policy.Replacements] of the policy in force. editedAt is when the previous policy was last
+// in force. A reload calls it by itself. A starting node must call it with the time of its snapshot.
 func (e *Engine) NoteReplacements(editedAt time.Time) {
 	p, now := e.Policy(), e.Now()
 	if hasCounts := e.Cluster.Room().PeriodsOrSlotsUntil() > now.UnixNano(); !hasCounts {
@@ -103,18 +104,20 @@ func (e *Engine) NoteReplacements(editedAt time.Time) {
 		for _, r := range e.recordsOf(&edit, editedAt) {
 			r.expires = time.Unix(r.countsEnd, 0)
 			if b.Report {
-				r.expires = r.expires.Add(longestPeriod(b)) // for the list of the previous period
+				r.expires = r.expires.Add(longestPeriod(b)) // The list of the previous period needs it, too.
 			}
 			if r.expires.After(now) {
-				e.watchReplacement(r.record()) // the note takes a moment, and the next status must have the fault
+				// The record takes a moment to be written, and the next status must already have the fault.
+				e.watchReplacement(r.record())
 				e.Cluster.RecordSync().Note(r.record())
 			}
 		}
 	}
 }
 
-// recordsOf returns the records for an edit. If the replaced quota has itself replaced others, the edit either changes back
-// to one of them, or continues that mistake, and its records then name those.
+// recordsOf returns the records for an edit. The replaced quota may itself have replaced earlier quotas. Then the edit either
+// changes back to one of those, or continues the mistake. In the second case, its records name the earlier quotas as the replaced
+// ones.
 func (e *Engine) recordsOf(edit *policy.Replacement, editedAt time.Time) []replacement {
 	namesEnd := e.endOfOrphanedNames()
 	own := replacement{kind: replaced, old: edit.Old, new: edit.New, oldText: edit.OldText, at: editedAt.UnixNano()}
@@ -192,7 +195,8 @@ func (e *Engine) DismissReplacements(ctx context.Context) (int, error) {
 	var batch []records.Record
 	for _, q := range e.ReplacedQuotas() {
 		q.record.kind = dismissed
-		q.record.at = max(e.Now().UnixNano(), q.record.at) // another clock may be ahead; at equal times a dismissal comes first
+		// The edit may come from a clock that is ahead. At equal times, a dismissal wins.
+		q.record.at = max(e.Now().UnixNano(), q.record.at)
 		batch = append(batch, q.record.record())
 	}
 	if batch == nil {

@@ -24,7 +24,7 @@ func (s *Selection) selects(b *policy.Bucket) bool {
 	return s.Buckets == nil || s.Buckets(b)
 }
 
-// Reported yields the selected counters that have a name. It skips the names of another hash key, but they stay
+// Reported yields the selected counters that have a name. It skips names that were made under another hash key. They stay
 // recorded, because the present key may be the wrong one.
 func (r *Reader) Reported(s Selection) iter.Seq[Count] {
 	return func(yield func(Count) bool) {
@@ -58,7 +58,8 @@ func HasPlainKey(b *policy.Bucket) bool {
 	return len(parts) == 1 && len(b.Subjects()) == 1 && parts[0] != policy.KeyCaller && len(b.Placeholders) == 0
 }
 
-// candidates yields the names of all counters that may be selected. Where a subject is the whole key, that is a look-up.
+// candidates yields the names of each counter that may be selected. If a single subject is the whole key, it looks them up
+// instead of searching.
 func (r *Reader) candidates(s *Selection) iter.Seq[[]names.Name] {
 	e := r.engine
 	needsSearch := func(b *policy.Bucket) bool {

@@ -14,7 +14,7 @@ func (e *Engine) Run(ctx context.Context, p *InForce, opts txn.Options, txns ...
 	e.execute(ctx, opts, txns)
 }
 
-// RunAtHolders executes transactions whatever the policy says. A bucket whose holder does not answer stays undecided.
+// RunAtHolders executes transactions without the policy's on_unreachable. A bucket whose holder does not answer stays undecided.
 func (e *Engine) RunAtHolders(ctx context.Context, txns []*txn.Txn) {
 	e.execute(ctx, txn.Options{OnUnreachable: txn.Allow}, txns)
 }
@@ -31,8 +31,8 @@ func (e *Engine) execute(ctx context.Context, opts txn.Options, txns []*txn.Txn)
 	e.executors.Put(executor)
 }
 
-// chooseWindows points each check with [leaky.Check].OtherWindows at the bucket that has its spent share, so that the share
-// stays in the window of the customer's plan. That takes a round trip, and only such checks pay for it.
+// chooseWindows redirects each check with [leaky.Check].OtherWindows to the window that has its spent share, so that the share
+// stays in the window of the customer's plan. That takes a round trip, which only such checks pay for.
 func chooseWindows(ctx context.Context, e *txn.Executor, txns []*txn.Txn, opts txn.Options) {
 	var unsure []*leaky.Check
 	for _, t := range txns {

@@ -29,8 +29,8 @@ func newSpellings(ns *policy.Namespace) spellings {
 	return spellings{slices.Sorted(maps.Keys(known)), make([]atomic.Int64, len(known))}
 }
 
-// WarnOfMisspelt logs a caller's flag that the policy has only in another case or without spaces,
-// at most once an hour for each flag of the policy. Other unknown flags, such as FREE, are normal.
+// WarnOfMisspelt logs a caller's flag that differs from a flag of the policy only in case or spaces. It does so at most once an
+// hour for each flag of the policy. Other unknown flags, such as FREE, are normal.
 func (e *Engine) WarnOfMisspelt(p *InForce, flag string) {
 	s := &p.spellings
 	if slices.Contains(s.flags, flag) {

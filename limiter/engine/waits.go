@@ -49,7 +49,8 @@ func (h *WaitHistogram) Read() (count uint64, sum float64, upTo map[float64]uint
 	return count + h.counts[len(waitBounds)].Load(), float64(h.millis.Load()) / 1000, upTo
 }
 
-// newWaits returns the counters for each bucket with a queue. It keeps those that the previous policy had as well.
+// newWaits returns the counters for each bucket with a queue. It keeps the counters of buckets that the previous policy had as
+// well.
 func newWaits(p *policy.Policy, previous *InForce) map[string]*Waits {
 	waits := make(map[string]*Waits)
 	for _, b := range p.Buckets {

@@ -2,8 +2,9 @@ package preview
 
 import "slices"
 
-// compareByPlan notes the limits of a counter for each plan that its requests may bring without weir remembering it. The plan of
-// an override replaces that one in every bucket, so a gain in one bucket can be a loss in another.
+// compareByPlan compares the limits of a counter under each plan that its requests may bring without weir remembering it. It
+// notes the plans under which the limit changes in another direction. The plan of an override replaces the requests' plan in
+// every bucket, so a gain in one bucket can be a loss in another.
 func (c *comparison) compareByPlan(k *counter) {
 	isRemembered := k.Bucket.Report && k.recorded
 	if isRemembered || !c.engine.MayBringLimit(k.Bucket) {

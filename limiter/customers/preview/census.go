@@ -10,10 +10,11 @@ import (
 	"weir/policy"
 )
 
-// Status is asked for during outages, and the page asks again and again. So a census is short, and a large one is reused.
+// A census counts the exhausted customers for the status. Operators ask for the status during outages, and the status page asks
+// again and again. So a census has little time, and the result of a large one is reused.
 const (
 	censusTime   = time.Second
-	largeCensus  = 10_000 // counters
+	largeCensus  = 10_000 // largeCensus is a number of counters.
 	censusReused = 30 * time.Second
 )
 

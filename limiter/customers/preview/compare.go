@@ -15,7 +15,7 @@ import (
 	"weir/policy"
 )
 
-// comparison adds up what becomes of counters in another world.
+// comparison adds up what a change does to counters, by comparing their limits in two worlds.
 type comparison struct {
 	*reader
 	next world // next is the world after the change. The reader has the one in force.
@@ -39,7 +39,7 @@ type comparison struct {
 // totals has the customers of one bucket whose limit changes.
 type totals struct{ lower, higher, lockedOut, freed headcount }
 
-// The ranks of examples.
+// These are the ranks of examples, in the order in which they are shown.
 const (
 	locksOut = iota
 	frees
@@ -103,8 +103,8 @@ func (c *comparison) mayDiffer(b *policy.Bucket, subjects []override.Subject) bo
 	return differs() || slices.ContainsFunc(b.Flags, func(f policy.FlagLimit) bool { return differs(f.Flag) })
 }
 
-// guessFlag reconsiders a counter that is not reported. A count above its limit suggests that the requests bring a flag.
-// If the change locks out such requests, the counter gets their limits.
+// guessFlag reconsiders a counter that is not reported, and whose plan weir therefore does not know. A count above its limit
+// suggests that the requests bring a flag. If the change locks out requests with some flag, the counter gets that flag's limits.
 func (c *comparison) guessFlag(k *counter) {
 	if k.Bucket.Report || k.content.units <= k.before.Limit || !c.keepsCounts(k.Bucket) {
 		return
@@ -118,7 +118,7 @@ func (c *comparison) guessFlag(k *counter) {
 	}
 }
 
-// addCounter adds a counter that has been read.
+// addCounter adds a counter that has been read to the totals and the examples.
 func (c *comparison) addCounter(k *counter) {
 	c.guessFlag(k)
 	left := k.content
@@ -153,7 +153,8 @@ func (c *comparison) addCounter(k *counter) {
 	switch {
 	case e.is.Refuses && !e.was.Refuses:
 		b.lockedOut.add(k)
-		if k.partial && c.single { // it is no further customer beside those that it stands for
+		// A partial counter stands for other counters of the same customer, so it must not count as a further customer.
+		if k.partial && c.single {
 			c.bansRest = true
 		} else {
 			c.lockedOut.add(k)
@@ -186,11 +187,11 @@ func (c *comparison) totalsOf(bucket string) *totals {
 	return c.buckets[bucket]
 }
 
-// keep keeps an example if it is among the fullest of its rank. One customer also keeps the fullest of each bucket.
+// keep keeps an example if it is among the fullest of its rank. For a single customer, it also keeps the fullest of each bucket.
 func (c *comparison) keep(rank int, e *example) {
 	most := few
 	if c.single {
-		most = math.MaxInt // see dropSpare
+		most = math.MaxInt // dropSpare bounds the list instead.
 	}
 	// An account has a counter for each kind of credential. One of the empty ones stands for all.
 	isTwin := func(other example) bool {
@@ -205,7 +206,7 @@ func (c *comparison) keep(rank int, e *example) {
 	c.examples[rank] = dropSpare(c.examples[rank])
 }
 
-// dropSpare removes the last example whose bucket has a fuller one, if there are too many.
+// dropSpare removes one example if there are too many. It chooses the last example whose bucket has a fuller one.
 func dropSpare(examples []example) []example {
 	const ofOneCustomer = 20
 	if len(examples) <= ofOneCustomer {
@@ -283,7 +284,7 @@ func (c *comparison) describe(e *example) Change {
 	return change
 }
 
-// headcount counts the customers of counters, at eight bytes each.
+// headcount counts distinct customers. It takes eight bytes for each counter that is added.
 type headcount struct{ hashes []uint64 }
 
 var seed = maphash.MakeSeed()

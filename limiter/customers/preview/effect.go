@@ -84,7 +84,7 @@ type Customer struct {
 	Unseen  bool `json:"unseen"`  // Unseen means that weir has looked for the customer's counts, and found none.
 }
 
-// Refill is a bucket that does not keep its counts.
+// Refill is a bucket that does not keep its counts, so that all its customers start again from 0.
 type Refill struct {
 	Bucket string `json:"bucket"`
 	Reason string `json:"reason"`
@@ -110,7 +110,7 @@ type Finding struct {
 
 // Flaw is what is wrong with one override.
 type Flaw struct {
-	Override string `json:"override"` // as in `override "plan" of org=acme`
+	Override string `json:"override"` // Override is a text such as `override "plan" of org=acme`.
 	Cause    string `json:"cause"`
 }
 
@@ -125,7 +125,7 @@ func (f *Finding) Add(count int, flaws ...Flaw) {
 	}
 }
 
-// insert adds an element to a sorted list, which keeps only its first elements.
+// insert adds an element to a sorted list, and cuts the list to at most most elements.
 func insert[T any](list []T, element T, most int, compare func(a, b T) int) []T {
 	at, _ := slices.BinarySearchFunc(list, element, compare)
 	if at >= most {

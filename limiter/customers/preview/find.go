@@ -12,7 +12,7 @@ import (
 	"weir/policy"
 )
 
-// subjectInBucket is a subject in a bucket.
+// subjectInBucket is a subject together with one bucket that counts it.
 type subjectInBucket struct {
 	bucket  *policy.Bucket
 	subject override.Subject
@@ -29,7 +29,7 @@ func (r *reader) named(wanted func(*policy.Bucket) bool) iter.Seq[counter] {
 	}
 }
 
-// isListed reports whether a counter's name says whose it is. Other names only keep the calendar of an override.
+// isListed reports whether a counter's name identifies its customer. Other names only keep the calendar of an override.
 func (r *reader) isListed(c *policy.Counter) bool {
 	return c.Name.Key() != "" || c.IsKeyless(r.engine.Keys)
 }
@@ -39,7 +39,7 @@ func (r *reader) listsAll(b *policy.Bucket) bool {
 	return b.Report && r.engine.UnlistedUntil(b, r.Now).IsZero()
 }
 
-// unnamed yields [reader.ofSubject] for some buckets and the subjects of all overrides, unless [reader.named] has them.
+// unnamed yields the counters that the subjects of all overrides have in some buckets, except those that [reader.named] yields.
 func (r *reader) unnamed(buckets []*policy.Bucket) iter.Seq[counter] {
 	return func(yield func(counter) bool) {
 		subjects := 0
@@ -61,7 +61,8 @@ func (r *reader) unnamed(buckets []*policy.Bucket) iter.Seq[counter] {
 	}
 }
 
-// ofSubject returns the counters of a bucket whose key consists of the subject, or else a partial one if the key contains it.
+// ofSubject returns the counters of a bucket whose key consists of the subject. If the key has further parts, it returns one
+// partial counter, which stands for all counters of the subject.
 func (r *reader) ofSubject(b *policy.Bucket, s override.Subject) (counters []counter) {
 	if !countsBy(b, s.Param) {
 		return nil

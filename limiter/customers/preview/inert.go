@@ -56,7 +56,8 @@ type inertCache struct {
 	restsTo time.Time      // restsTo is the instant, by the system's clock, before which only a new policy causes another pass.
 }
 
-// NoteOverrides learns of changes to overrides, after the index has them.
+// NoteOverrides notes changes to overrides, so that [Previewer.Inert] counts again if necessary. The index must already have
+// them.
 func (v *Previewer) NoteOverrides(batch []records.Record) {
 	v.inert.changed.Store(true)
 	if !v.inert.allFit.Load() {
@@ -74,8 +75,8 @@ func (v *Previewer) NoteOverrides(batch []records.Record) {
 	}
 }
 
-// Inert counts the overrides with a part that the policy in force cannot apply. After a change of overrides the
-// result can be old, so that counting takes at most a tenth of the time.
+// Inert counts the overrides with a part that the policy in force cannot apply. After a change of overrides the result can be
+// stale for a while, so that counting takes at most a tenth of the node's time.
 func (v *Previewer) Inert() Finding {
 	c := &v.inert
 	c.mu.Lock()

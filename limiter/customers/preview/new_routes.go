@@ -37,14 +37,14 @@ func (c *fileComparison) isMissing(r *policy.Route) bool {
 	return !kept
 }
 
-// compareKey notes if a request that moves to another route may get another key in a bucket of both, or none.
+// compareKey notes whether a request that moves to another route may get another key, or none, in a bucket that both routes list.
 func (c *fileComparison) compareKey(before, after *policy.Route, b *policy.Bucket) {
 	for _, name := range slices.Concat(b.KeyParams, b.Placeholders) {
 		was, is := segmentOf(before, name), segmentOf(after, name)
 		isRequired := slices.Contains(b.KeyParams, name) && !b.Optional
 		switch {
 		case was == is:
-		case isRequired && was < 0: // requests bring it already
+		case isRequired && was < 0: // The requests already bring the param.
 		case isRequired && is < 0:
 			c.reviewKey(before, after, b)
 		default:
@@ -63,7 +63,7 @@ const maxSegments = 64
 // segmentOf returns the position of a param in a route's path, or -1.
 func segmentOf(r *policy.Route, param string) int {
 	if param == r.Rest {
-		return maxSegments + strings.Count(r.Path, "/") // it differs from a param at that position
+		return maxSegments + strings.Count(r.Path, "/") // The rest of a path differs from a param at that position.
 	}
 	names := r.Params
 	for i, segment := range strings.Split(r.Path, "/") {
@@ -78,8 +78,8 @@ func segmentOf(r *policy.Route, param string) int {
 	return -1
 }
 
-// formerRoutes returns the routes that lose requests to a new one, with nil for requests that have none. It makes up a
-// path that the new route could share with each present one, and asks both policies for its route.
+// formerRoutes returns the routes that lose requests to a new one, with nil for requests that have no route today. For each
+// present route, it makes up a path that could match both, and asks both policies for the route of that path.
 func (c *fileComparison) formerRoutes(r *policy.Route) (former []*policy.Route) {
 	if r == c.after.Fallback {
 		return nil
@@ -112,7 +112,8 @@ const versionParam = ":version_of_prefix"
 
 var versionSegment = regexp.MustCompile(`(?i)^v\d+$`)
 
-// patternOf gives all versions one spelling, so that the version of a prefix meets them, but no other literal.
+// patternOf returns the pattern of a path for the index. It gives all versions one spelling, so that the version of a prefix
+// matches them, but no other literal.
 func patternOf(path string) pathindex.Pattern {
 	p := pathindex.OfRoute(strings.ReplaceAll(path, versionParam, anyValue))
 	for i, segment := range p.Segments {
@@ -123,7 +124,7 @@ func patternOf(path string) pathindex.Pattern {
 	return p
 }
 
-// prefixes returns what the policy in force may strip from a path, as in a route.
+// prefixes returns the prefixes that the policy in force may strip from a path, written as in a route.
 func (c *fileComparison) prefixes() (prefixes []string) {
 	strip := c.before.StripPrefixes
 	for _, prefix := range append([]string{"", strings.Join(strip, "")}, strip...) {
@@ -173,7 +174,8 @@ func sharedPath(a, b string) string {
 			path.WriteString("/" + x)
 		case isLiteral(y):
 			path.WriteString("/" + y)
-		case x == "*" && y == "*": // deeper than other routes, which could hide these two
+		// The path must be deeper than other routes, which could hide these two.
+		case x == "*" && y == "*":
 			path.WriteString(strings.Repeat("/"+anyValue, maxSegments))
 		default:
 			path.WriteString("/" + anyValue + cmp.Or(suffixOf(x), suffixOf(y)))

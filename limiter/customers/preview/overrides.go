@@ -16,8 +16,8 @@ import (
 	"weir/policy"
 )
 
-// OfOverrides returns what setting overrides would do now, and changes nothing. They must be valid, and have the times
-// that they would be stored with. One override gets a description of its customer.
+// OfOverrides returns what setting overrides would do now, and changes nothing. They must be valid, and have the times that they
+// would be stored with. If the list has a single override, the effect also describes its customer.
 func (v *Previewer) OfOverrides(ctx context.Context, list []override.Override) *Effect {
 	c := v.newComparison(v.engine.NewReader(ctx))
 	c.next = world{c.world.policy, v.Overrides.Draft(c.Now.UnixNano())}
@@ -32,7 +32,7 @@ func (v *Previewer) OfOverrides(ctx context.Context, list []override.Override) *
 			c.next.overrides.Set(o)
 			changed = append(changed, o)
 		}
-		const maxRowBytes = 2 << 20 // so that large overrides fit an answer
+		const maxRowBytes = 2 << 20 // This keeps the answer small even if the overrides are large.
 		if isChanged && len(c.effect.Rows) < MaxRows && rowBytes < maxRowBytes {
 			row := Row{Index: i, Override: Describe(o.Subject, o.Name), Before: summarize(v, stored), After: summarize(v, o)}
 			rowBytes += len(row.Override) + len(row.Before) + len(row.After)
@@ -132,8 +132,8 @@ func (c *comparison) noteUnnamed() {
 	}
 }
 
-// noteApplications notes the buckets in which a change may lock out an account's applications, whose counts only report lists.
-// Most accounts have none, so one customer is only described as not fully known.
+// noteApplications notes the buckets in which a change may lock out an account's applications, whose counts weir can list only
+// with report. Most accounts have no applications. So for a single customer, it only notes that a count is unknown.
 func (c *comparison) noteApplications() {
 	for _, b := range BucketsOf(c.world.policy) {
 		isByCallerAlone := len(b.Parts()) == 1 && b.Parts()[0] == policy.KeyCaller
@@ -144,7 +144,7 @@ func (c *comparison) noteApplications() {
 			before, after := c.limitsOf(b, claimOf(b), []override.Subject{s})
 			switch {
 			case !after.isStricter(&before):
-			case after.bans(): // it refuses at any count
+			case after.bans(): // A ban refuses at any count, so its effect is known.
 			case before.canRefuse() && after.admitsSoon():
 			case c.single:
 				c.unknown = true
@@ -155,10 +155,10 @@ func (c *comparison) noteApplications() {
 	}
 }
 
-// noteRivals names the buckets in which a change uncovers or overrules the override of another subject in the key. weir does
-// not know which subjects occur together until they have a name.
+// noteRivals names the buckets in which a change uncovers or overrules the override of a rival, which is another subject in the
+// same key. weir does not know which subjects occur together until they have a name, so it tries the pairs.
 func (c *comparison) noteRivals() {
-	const mostPairs = 100_000 // in all buckets; a million would take most of a second
+	const mostPairs = 100_000 // This bounds all buckets together. A million would take most of a second.
 	pairs := 0
 	for _, b := range c.world.policy.Buckets {
 		isNamed := func(text string) bool { return strings.HasPrefix(text, b.Name+":") }

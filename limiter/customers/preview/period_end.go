@@ -15,8 +15,8 @@ import (
 // If a bucket's key has further parts, such as [params.org, caller], weir finds the customer's running periods only
 // with report. Without it, period-end is the end of the period that a new count would have.
 
-// periodsOf returns the buckets whose periods an override is about: those that it changes, or else all that
-// count its subject.
+// periodsOf returns the buckets whose periods an override is about. These are the buckets that it changes, or if there are none,
+// all that count its subject.
 func periodsOf(p *policy.Policy, o *override.Override) []*policy.Bucket {
 	var all, changed []*policy.Bucket
 	for _, b := range p.Buckets {
@@ -92,7 +92,7 @@ func (e *periodEnds) add(c *counter, end time.Time) {
 	switch {
 	case !c.hasBegun():
 		hasOwnDay := c.Name != "" && c.Name.Fields().AskedDay != 0
-		if hasOwnDay || e.next.IsZero() { // an account has a counter for each credential
+		if hasOwnDay || e.next.IsZero() { // An account has a counter for each credential.
 			e.next = end
 		}
 		if c.isUnread() && c.Bucket.Period.IsMonth() {
@@ -131,7 +131,8 @@ func commonEnd(buckets []*policy.Bucket, endsIn func(*policy.Bucket) *periodEnds
 	if len(choices) == 1 {
 		return choices[0].end, nil
 	}
-	var texts []string // the latest first, because a paid plan should not end with a daily quota
+	// The latest end comes first, because a paid plan should not end with a daily quota.
+	var texts []string
 	for _, c := range choices {
 		texts = append(texts, fmt.Sprintf("%s (%s)", c.end.UTC().Format(time.RFC3339), c.bucket))
 	}

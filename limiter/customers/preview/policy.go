@@ -36,8 +36,8 @@ func (v *Previewer) OfPolicy(ctx context.Context, p *policy.Policy) *Effect {
 	return c.finish()
 }
 
-// hasAnswer reports whether a counter shows if the next world refuses. A partial counter has no count, so it shows that only
-// under a ban.
+// hasAnswer reports whether a counter shows if the next world refuses. A partial counter has no count, so it shows that only if
+// the next limit is a ban.
 func (c *comparison) hasAnswer(k *counter) bool {
 	if !k.partial {
 		return true
@@ -76,8 +76,8 @@ func (c *comparison) overriddenPlans() [][]string {
 	return slices.Collect(maps.Values(plans))
 }
 
-// comparePlansOf compares the ordinary limit of a bucket, that of each flag, and which of the overridden plans it skips. It
-// reports whether anything differs.
+// comparePlansOf reports whether an edit changes a bucket for any plan. It compares the ordinary limit, the limit of each flag,
+// and which of the overridden plans the bucket skips. It also notes a stricter limit whose effect is unknown.
 func (c *comparison) comparePlansOf(b, next *policy.Bucket, overridden [][]string) (isEdited bool) {
 	if next == nil {
 		return true
@@ -106,8 +106,8 @@ func (c *comparison) comparePlansOf(b, next *policy.Bucket, overridden [][]strin
 	return isEdited || !c.keepsCounts(b)
 }
 
-// describeStricterOverrides returns "" unless an edit tightens the limit of a customer with an override. Even a higher
-// limit can, because an override takes its window and the ratio of its burst from the policy.
+// describeStricterOverrides describes how an edit tightens the limits of customers with overrides, or returns "". Even a higher
+// limit can do that, because an override takes its window and the ratio of its burst from the policy.
 func (c *comparison) describeStricterOverrides(b *policy.Bucket, flags []string) string {
 	var found Finding
 	subjects := 0
@@ -137,7 +137,7 @@ func (c *comparison) describeStricterOverrides(b *policy.Bucket, flags []string)
 	return fmt.Sprintf("it becomes stricter for %s with an override; for %s, %s", english.Plural(int64(found.Count), "customer"), first.Override, first.Cause)
 }
 
-// whyUnknown describes a stricter limit, and says why weir cannot find all whom it refuses. It returns "" if weir can.
+// whyUnknown describes a stricter limit, and says why weir cannot find all customers whom it refuses. It returns "" if weir can.
 func (c *comparison) whyUnknown(b *policy.Bucket, flag string, before, after *limit) string {
 	change := describeTightening(flag, before, after)
 	asksMore := func(r *policy.Route) bool { return costOf(r, b) > 1 }

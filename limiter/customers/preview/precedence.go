@@ -13,7 +13,8 @@ import (
 	"weir/policy"
 )
 
-// field is a part of an override of which only one can apply.
+// field is a part of an override, such as its flags or one limit. If several overrides set the same field, only one of them
+// applies.
 type field struct {
 	name   string // name is the field's name in the API.
 	bucket string // bucket is the bucket of a limit. It is empty for the other fields.
@@ -50,7 +51,8 @@ func (s setting) isSkippedBy(b *policy.Bucket) bool {
 	return s.field == flagsField && b.SkipsPlan(s.by.Flags)
 }
 
-const ban = "0" // the value of a limit
+// ban is the value of a limit that refuses everything.
+const ban = "0"
 
 func settingsOf(o *override.Override) (list []setting) {
 	if o.Flags != nil {
@@ -68,7 +70,7 @@ func settingsOf(o *override.Override) (list []setting) {
 	return list
 }
 
-// winners returns the settings that apply among the overrides of one subject, the latest last.
+// winners returns the setting that applies for each field. overrides belong to one subject, and have the latest last.
 func winners(overrides []override.Override) map[field]setting {
 	won := make(map[field]setting)
 	for i := range overrides {
@@ -79,8 +81,8 @@ func winners(overrides []override.Override) map[field]setting {
 	return won
 }
 
-// rivals are the settings of one field by all subjects of a param. Two suffice to find the latest that differs from
-// any value.
+// rivals summarizes the settings of one field by all subjects of a param. Two settings suffice to find the latest one that
+// differs from any given value.
 type rivals struct {
 	// latest is the latest setting, and other is the latest one with a different value. Each is zero if there is none.
 	latest, other setting
@@ -162,7 +164,7 @@ func (p *Precedence) rivalsOf(param string) map[field]rivals {
 	return all
 }
 
-// eachNeighbour calls f with each other param that shares the key of a bucket with the override's.
+// eachNeighbour calls f with each other param that is in a bucket's key together with the override's param.
 func (p *Precedence) eachNeighbour(o *override.Override, f func(b *policy.Bucket, param string, theirs map[field]rivals)) {
 	for _, b := range p.shared {
 		for _, param := range b.Subjects() {
@@ -205,8 +207,8 @@ func (p *Precedence) Overruled(o *override.Override) []string {
 	return causes
 }
 
-// withoutForeignPlans returns a subject's overrides without the plans that replace that of o in no bucket, because they are
-// meant for other namespaces.
+// withoutForeignPlans removes the plans from a subject's overrides that are meant for other namespaces than the plan of o. Such
+// plans replace that of o in no bucket.
 func (p *Precedence) withoutForeignPlans(siblings []override.Override, o *override.Override) []override.Override {
 	if o.Flags == nil || !p.world.policy.HasNamespaces() {
 		return siblings
@@ -223,7 +225,8 @@ func (p *Precedence) withoutForeignPlans(siblings []override.Override, o *overri
 	return siblings
 }
 
-// overruledBySiblings says what the overrides of the same subject overrule, and returns the settings that still stand.
+// overruledBySiblings describes the parts of o that other overrides of its subject overrule, and returns the settings that still
+// apply.
 func (p *Precedence) overruledBySiblings(o *override.Override, won map[field]setting) (causes []string, standing []setting) {
 	for _, s := range settingsOf(o) {
 		winner := won[s.field]

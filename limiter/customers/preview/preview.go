@@ -31,7 +31,7 @@ type Previewer struct {
 	census censusCache
 }
 
-// Source has the fields of a [Previewer] that programs can reach through Limiter.Effects, so all of them must stay.
+// Source has the fields of a [Previewer] that other programs can reach through Limiter.Effects, so all of them must stay.
 type Source struct {
 	Policy    func() *policy.Policy // Policy returns the policy in force.
 	Now       func() time.Time

@@ -51,7 +51,8 @@ type reader struct {
 	engine *engine.Engine
 	world  world
 
-	// thorough also searches reported buckets for counts from before they were reported, at 33 peeks for each month.
+	// thorough makes the reader also search reported buckets for counts from before they were reported. That takes 33 peeks for
+	// each month.
 	thorough bool
 }
 
@@ -59,10 +60,11 @@ func (v *Previewer) newReader(r *engine.Reader) *reader {
 	return &reader{Reader: r, engine: v.engine, world: world{r.Policy.Policy, v.Overrides.Draft(r.Now.UnixNano())}}
 }
 
-// read calls visit with each counter and its count. Its limit before the change must be set. visit must not keep it.
+// read calls visit with each counter, after it has read the counter's content. The counter's limit before the change must be set.
+// visit must not keep the pointer.
 func (r *reader) read(counters iter.Seq[counter], visit func(*counter)) {
 	whole := engine.Only(counters, func(c *counter) bool {
-		if c.partial { // it has no count to read
+		if c.partial { // A partial counter has no count to read.
 			visit(c)
 		}
 		return !c.partial
@@ -83,7 +85,7 @@ func (r *reader) hasOtherWindows(c *counter) bool {
 func (c *counter) uncover() {
 	check := &c.Check
 	check.Shadow = false
-	check.Penalty = nil // it would hide the count
+	check.Penalty = nil // A penalty would hide the count.
 	hasOwnRule := !check.Rule.Bans() && !c.before.Unlimited
 	switch {
 	case hasOwnRule:

@@ -44,23 +44,24 @@ func (c *fileComparison) listRouteEdits() {
 
 // reviewFallback notes what the requests of a removed route may lack for the buckets of "*".
 func (c *fileComparison) reviewFallback(removed *policy.Route) {
-	fallen := policy.Route{Name: removed.Name} // its path supplies no params any more
+	fallen := policy.Route{Name: removed.Name} // The removed route's path no longer supplies params.
 	for _, b := range certainBuckets(c.after.Fallback) {
 		c.reviewKey(removed, &fallen, b)
 	}
 }
 
 func (c *fileComparison) compareRoute(before, after *policy.Route) {
-	c.compareFields(c.label(after.Name), before, after, harmless{"Buckets": true, "Costs": true, "Global": true}) // see below
+	// compareBuckets covers these fields.
+	c.compareFields(c.label(after.Name), before, after, harmless{"Buckets": true, "Costs": true, "Global": true})
 	c.compareBuckets(before, after)
 }
 
-// compareBuckets compares what a request counts in, if it has these routes in the two policies.
+// compareBuckets compares the buckets in which a request counts, if it has these routes in the two policies.
 func (c *fileComparison) compareBuckets(before, after *policy.Route) {
 	for _, listed := range after.Buckets {
 		b := listed.Bucket
 		switch {
-		case c.isNew(b): // if it is enforced, it has a line of its own
+		case c.isNew(b): // If it is enforced, it has a line of its own.
 			c.reviewKey(before, after, b)
 		case !lists(before, listed):
 			c.reviewKey(before, after, b)
@@ -91,14 +92,14 @@ func (c *fileComparison) compareBuckets(before, after *policy.Route) {
 }
 
 // warnOfLostUsage warns of each reported quota in which the requests of a route stop counting, if they have these routes in the
-// two policies. That refuses nobody, but somebody may bill by the quota. before may be nil.
+// two policies. That refuses no request, but the operator may bill by the quota. before may be nil.
 func (c *fileComparison) warnOfLostUsage(route string, before, after *policy.Route) {
 	if before == nil {
 		return
 	}
 	for _, listed := range before.Buckets {
 		b, next := listed.Bucket, c.successor(listed.Bucket)
-		if !b.Report || next == nil { // a removed bucket has a line of its own
+		if !b.Report || next == nil { // A removed bucket has a line of its own.
 			continue
 		}
 		change := ""
@@ -163,7 +164,7 @@ func neverInGlobal(r *policy.Route) bool {
 
 // reviewKey notes the parts of a bucket's key that valid requests of a route may lack today.
 func (c *fileComparison) reviewKey(before, r *policy.Route, b *policy.Bucket) {
-	if b.Shadow { // it skips requests that lack its key
+	if b.Shadow { // Shadow mode skips requests that lack the key.
 		return
 	}
 	for part, isInPath := range c.missingParts(before, r, b) {

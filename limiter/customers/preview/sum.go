@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// IsHarmless reports whether nobody is or may be locked out, no override becomes inert, and no bucket begins anew.
+// IsHarmless reports whether no customer is or may be locked out, no override becomes inert, and no bucket is refilled.
 func (e *Effect) IsHarmless() bool {
 	return e.LockedOut+len(e.Unchecked)+len(e.Incomplete)+len(e.Refills) == 0 && e.Inert == nil
 }
@@ -36,7 +36,7 @@ func (e *Effect) Add(more *Effect) {
 		e.Overruled = cmp.Or(e.Overruled, new(Finding))
 		e.Overruled.Add(more.Overruled.Count, more.Overruled.First...)
 	}
-	e.Customer = cmp.Or(e.Customer, more.Customer) // of a list with one override
+	e.Customer = cmp.Or(e.Customer, more.Customer) // Only a list with one override has a Customer.
 	e.Rows = append(e.Rows, more.Rows...)
 }
 

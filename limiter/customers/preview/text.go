@@ -43,7 +43,7 @@ func knownEnd(e *engine.Engine, p *policy.Policy, b *policy.Bucket, s override.S
 	if counters := p.CountersIn(b, e.Keys, s, e.Arrival("", "")); len(counters) > 0 {
 		return time.Unix(p.Ends(b, counters[0].Name), 0)
 	}
-	now := e.Now() // the key has further parts
+	now := e.Now() // The key has further parts, so assume a new period.
 	l := world{p, e.Overrides.Draft(now.UnixNano())}.limitOf(b, claimOf(b), []override.Subject{s})
 	return endOfNewPeriod(p, b, now, l.BillingDay, l.Zone)
 }

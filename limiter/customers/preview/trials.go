@@ -9,8 +9,8 @@ import (
 	"weir/policy"
 )
 
-// routesAtRisk collects the routes whose requests may lack a part of the key of a bucket that leaves shadow mode, with those parts
-// and buckets. Each such route is a doubt. All of them share one line of the preview.
+// routesAtRisk collects the routes whose requests may lack a part of the key of a bucket that leaves shadow mode, with those
+// parts and buckets. All of them share one line of the preview.
 type routesAtRisk struct {
 	routes, parts, buckets []string
 }
@@ -28,17 +28,19 @@ func appendOnce(list []string, name string) []string {
 	return append(list, name)
 }
 
-// shadowEndRisks has the doubts about the end of shadow mode.
+// shadowEndRisks has the routes whose requests may become invalid when buckets leave shadow mode.
 type shadowEndRisks struct {
 	trials func() map[engine.Trial]engine.Seen // trials returns what shadow mode has seen on all nodes. It asks the other nodes only once.
 	// lacking has the routes with requests that shadow mode has skipped, because they lacked the key.
 	lacking []string
 
-	ofAll     routesAtRisk // ofAll has the doubts that concern any request of a route.
-	ofNamings routesAtRisk // ofNamings has the doubts that concern only requests which name the route, because a path would have the param.
+	ofAll routesAtRisk // ofAll has the routes for which any request may lack a part.
+	// ofNamings has the routes for which only requests that name the route may lack a part, because a path would supply the
+	// param.
+	ofNamings routesAtRisk
 }
 
-// reviewEndOfShadow is checkKey for a bucket that the route has in shadow mode today. Shadow mode has seen whether the route's
+// reviewEndOfShadow is reviewKey for a bucket that the route has in shadow mode today. Shadow mode has seen whether the route's
 // requests send the bucket's key.
 func (c *fileComparison) reviewEndOfShadow(before, r *policy.Route, was, b *policy.Bucket) {
 	if b.Shadow {
@@ -62,7 +64,7 @@ func (c *fileComparison) reviewEndOfShadow(before, r *policy.Route, was, b *poli
 	}
 }
 
-// listShadowEndRisks notes the doubts that reviewEndOfShadow has found.
+// listShadowEndRisks adds the routes that reviewEndOfShadow has found to the effect.
 func (c *fileComparison) listShadowEndRisks() {
 	if risk := &c.shadowEnd.ofNamings; len(risk.routes) > 0 {
 		c.warnOfNaming(listFew(risk.routes), listFew(risk.parts), listFew(risk.buckets))

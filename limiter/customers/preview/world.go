@@ -80,8 +80,8 @@ func (l *limit) kind() *leaky.Traits { return l.Rule.Traits() }
 
 func (l *limit) drains() bool { return l.kind().Drains }
 
-// admitsSoon reports whether a caller who has spent the whole limit gets a unit within a minute. A lower limit for a window
-// keeps the spent share, so such a one slows callers down, but locks nobody out.
+// admitsSoon reports whether a caller who has spent the whole limit gets a unit within a minute. A lower limit for a window keeps
+// the spent share, so such a limit slows callers down, but does not lock them out.
 func (l *limit) admitsSoon() bool { return l.drains() && l.Rule.Interval() <= time.Minute }
 
 // isLower reports whether the limit allows less than another one, at once or in the long run. It ignores shadow mode.
@@ -92,7 +92,7 @@ func (l *limit) isLower(other *limit) bool {
 	if l.Rule.Limit() < other.Rule.Limit() {
 		return true
 	}
-	if l.kind().Tickets { // its window is a timeout
+	if l.kind().Tickets { // The window of slots is only a timeout.
 		return false
 	}
 	return float64(l.Limit)*float64(other.Window) < float64(other.Limit)*float64(l.Window)
