@@ -14,10 +14,10 @@ import (
 	"weir/rpc"
 )
 
-// Blocked returns the remaining duration of the caller's block, or 0. A caller is given by its hash.
-// Every node has all blocks, so this needs no call.
+// Blocked returns the remaining duration of the caller's block, or 0. caller is the hash of the caller. Every node has all
+// blocks, so this needs no call.
 func (c *Cluster) Blocked(caller uint64) time.Duration {
-	if c.blocks.Remaining(caller, 0) == 0 { // most callers never had a block, which saves reading the clock
+	if c.blocks.Remaining(caller, 0) == 0 { // Most callers never had a block, which saves reading the clock.
 		return 0
 	}
 	return c.blocks.Remaining(caller, c.clock())
@@ -31,7 +31,7 @@ type Block struct {
 	Caller uint64        // Caller is the hash of the caller. It is never 0.
 	Rest   time.Duration // Rest is how long the block lasts from now on.
 	Reason string        // Reason must not contain the character 0.
-	By     string        // By names the operator. Reason, By and a byte between them have room for [blocks.MaxNote] bytes.
+	By     string        // By names the operator. Reason, By and a separating byte may have [blocks.MaxNote] bytes.
 }
 
 // Blocks returns all blocks.
@@ -45,9 +45,9 @@ func (c *Cluster) Blocks() (all []Block) {
 	return all
 }
 
-// Block blocks a caller from now on, at most for [blocks.MaxDuration], and replaces an earlier
-// block. When Block returns, all reachable members enforce the block. unreached is the number of the
-// others, which learn of it later. The error is [blocks.ErrFull].
+// Block blocks a caller from now on, at most for [blocks.MaxDuration], and replaces an earlier block. When Block returns, all
+// reachable members enforce the block. unreached is the number of the other members, which learn of it later. The only error is
+// [blocks.ErrFull].
 func (c *Cluster) Block(ctx context.Context, b Block) (unreached int, err error) {
 	change, err := c.blocks.Block(b.Caller, c.clock(), c.self.Boot, b.Rest, b.Reason, b.By)
 	if err != nil {
@@ -90,25 +90,27 @@ func (c *Cluster) spreadBlocks(ctx context.Context, changes ...blocks.Entry) (re
 	members := c.members.Load()
 	for _, p := range members.living() {
 		calls.Go(func() {
-			if c.exchangeBlocksWith(ctx, membership.Patiently(memberPeer{c, p}), changes) == nil { // package rpc counts errors
+			// The error needs no report, because package rpc counts errors.
+			if c.exchangeBlocksWith(ctx, membership.Patiently(memberPeer{c, p}), changes) == nil {
 				succeeded.Add(1)
 			}
 		})
 	}
 	calls.Wait()
 	reached = int(succeeded.Load())
-	return reached, len(members.byName) - reached // failed members count: they may only be cut off, and serve callers
+	// Failed members count as unreached, because they may only be cut off, and still serve callers.
+	return reached, len(members.byName) - reached
 }
 
-// blocksQuery has encoded blocks. They depend on a clock, so the callers convert them.
+// blocksQuery carries encoded blocks as text. Their encoding depends on a clock, so the query cannot do it itself.
 var blocksQuery = query.New("blocks", query.Text, query.Text)
 
 const (
 	exchangeBlocksEvery = time.Second
-	retryBlocksAfter    = 10 * time.Millisecond // while a joining node waits for its first blocks
+	retryBlocksAfter    = 10 * time.Millisecond // retryBlocksAfter applies while a joining node waits for its first blocks.
 )
 
-const _ = uint(rpc.MaxQuery - blocks.MaxText) // compiles only if one query can carry all blocks
+const _ = uint(rpc.MaxQuery - blocks.MaxText) // This compiles only if one query can carry all blocks.
 
 // exchangeBlocksWith sends changes to another member. If the two sets still differ, both nodes
 // exchange the missing entries.
@@ -161,7 +163,7 @@ func (c *Cluster) exchangeBlocks() {
 		c.blocks.DropExpired(c.clock())
 		if others := c.members.Load().living(); len(others) > 0 {
 			p := memberPeer{c, others[rand.IntN(len(others))]}
-			_ = c.exchangeBlocksWith(ctx, membership.Patiently(p), nil) // package rpc counts errors
+			_ = c.exchangeBlocksWith(ctx, membership.Patiently(p), nil) // Package rpc counts errors.
 		}
 	}
 }

@@ -8,15 +8,16 @@ import (
 	"weir/rpc"
 )
 
-// Nodes compare their clocks by an empty call. Words that go to a peer are moved by the difference, and a
-// sudden change reveals that this machine was paused. Pongs carry a clock as well, which saves most of these
-// calls.
+// Nodes compare their clocks by an empty call. Package rpc shifts the words that go to a peer by the difference, and a sudden
+// change of the difference reveals that this machine was paused. Pongs carry a clock as well, which saves most of these calls.
 const (
-	measureEvery = holder.SilenceLimit // a longer pause allows others to take over, so it must be noticed
-	measureAgain = time.Second         // while pongs confirm the last comparison
+	// measureEvery is the time between two comparisons. A longer pause allows other nodes to take over, so it must be noticed.
+	measureEvery = holder.SilenceLimit
+	// measureAgain replaces measureEvery while pongs confirm the last comparison.
+	measureAgain = time.Second
 )
 
-// measureClock compares the clocks of the two nodes again and again.
+// measureClock compares this node's clock with the peer's whenever that is due, until ctx ends.
 func (c *Cluster) measureClock(ctx context.Context, p *peer) {
 	defer p.measure.Stop()
 	var request rpc.DecideRequest
@@ -28,7 +29,7 @@ func (c *Cluster) measureClock(ctx context.Context, p *peer) {
 		case <-p.measure.C:
 		}
 		p.measuredAt.Store(0)
-		if p.failed.Load() { // a failed node would add errors to the metrics for ever
+		if p.failed.Load() { // Calls to a failed node would add errors to the metrics for ever.
 			c.postponeMeasure(p)
 			continue
 		}
@@ -41,7 +42,7 @@ func (c *Cluster) measureClock(ctx context.Context, p *peer) {
 		case ctx.Err() == nil:
 			p.noteFailure(err)
 			c.config.Log.Debug("a node does not answer", "node", p.node.Name, "error", err)
-			p.measure.Reset(c.untilNext(sendTimeout)) // call less often, because the metrics count each failure
+			p.measure.Reset(c.untilNext(sendTimeout)) // Call less often, because the metrics count each failure.
 		}
 	}
 }
@@ -60,7 +61,7 @@ func (c *Cluster) addClockToPongs(messages []rpc.Message) {
 	}
 }
 
-// readPongClock postpones the next comparison of clocks if a pong confirms the last one.
+// readPongClock postpones the next comparison of clocks if the clock in a pong confirms the last one.
 func (c *Cluster) readPongClock(now int64, from rpc.Node, pong *rpc.Message) {
 	p := c.members.Load().peer(from)
 	switch {

@@ -47,7 +47,7 @@
 //	WEIR_TEST_EFFORT=full go test -v -run TestGrowth ./cluster -growth.nodes 50 -timeout 20m
 //
 // A batch waits for its slowest holder. Without billing days, all reported customers begin a period at the same
-// instant, and every node gets each name. If a node is unheard for 100 ms, the others keep a journal of their counters,
+// instant, and every node gets each name. If a node is silent for 100 ms, the others keep a journal of their counters,
 // and copy it to the replicas for ten seconds.
 //
 // An exhausted window without costs or wait hardly needs its holder: each node repeats the refusal from memory for up

@@ -7,7 +7,7 @@ import (
 	"weir/rpc"
 )
 
-// output collects the output of steps of the protocol, in memory that is used again.
+// output collects what steps of the protocol want to send, in memory that is reused.
 type output struct {
 	holder.Out
 	batch []rpc.Message // batch is the buffer in which emit gathers the messages for one peer.
@@ -18,15 +18,16 @@ var outputs = sync.Pool{New: func() any { return new(output) }}
 // newOutput returns an empty output, for one call of [Cluster.emit].
 func newOutput() *output { return outputs.Get().(*output) }
 
-// class says which messages may share a frame.
+// class says on which connection a message goes, and so which messages may share a frame.
 type class uint8
 
 const (
-	// heartbeatMessage goes on the line for calls. It is delayed there if a call before it waits for a partition.
+	// heartbeatMessage goes on the connection for calls. It is delayed there if a call before it waits for a partition.
 	heartbeatMessage class = iota
-	// awaitedMessage goes on the line for calls too, because no node decides while it is under way, see [holder.CallsAwait].
+	// awaitedMessage goes on the connection for calls too, because no node decides while it is under way, see
+	// [holder.CallsAwait].
 	awaitedMessage
-	// otherMessage goes on the line for messages.
+	// otherMessage goes on the connection for messages.
 	otherMessage
 )
 
@@ -40,7 +41,8 @@ func classOf(m *rpc.Message) class {
 	return otherMessage
 }
 
-// emit counts and sends the output, in one batch for each peer and class.
+// emit adds the output to the statistics, and sends its messages in one batch for each peer and class. The caller must not use
+// out afterwards.
 func (c *Cluster) emit(out *output) {
 	c.stats.CountsCopied.Add(int64(out.Copied))
 	c.stats.TakenOver.Add(int64(len(out.TakenFrom)))

@@ -14,21 +14,22 @@ import (
 	"weir/shard"
 )
 
-// A counter stays until its period ends, so a flood of invented keys would leave no room for new customers until
-// then. Nodes know only hashes, and counts of different buckets do not compare. But the keys of a flood arrive late, and are
-// rarely used twice. So when a node is crowded, the cluster drops the oldest counters that were used once,
-// see [holder.Partition.Disposable]. An estimate then keeps their limits.
+// A counter stays until its period ends, so a flood of invented keys would leave no capacity for new customers until then. Nodes
+// cannot recognize such keys, because they know only hashes, and counts of different buckets are not comparable. But the keys of
+// a flood arrive late, and are rarely used twice. So when a node is crowded, the cluster drops the oldest counters that were used
+// once, see [holder.Partition.Disposable]. Approximate counts then keep their limits.
 //
-// When invented keys with a period fill a quarter of the capacity, or all counts three quarters, a node marks each new
-// one as used once, see [shard.Room.Watches]. The mark ends with the key's second request. When they fill half of the
-// capacity, the cluster drops the oldest marked ones. Copies alone do not cause that, see [shard.Inflow].
+// When invented keys with a period fill a quarter of the capacity, or all counts fill three quarters, a node notes each new
+// counter of such a key as used once, see [shard.Room.Watches]. That ends with the key's second request. When these keys fill
+// half of the capacity, the cluster drops the oldest used-once counters. Counts that arrive as copies do not cause that by
+// themselves, see [shard.Inflow].
 //
 // Invented keys with a period may fill about half of the capacity, and so may other invented keys. Together they may
 // fill seven eighths, which leaves capacity for accounts. All limits of a day or more may also fill seven eighths,
 // which leaves capacity for slots and shorter limits. A node always stores the copies that others send it. If those
 // fill it, slots and windows of up to an hour may exceed the capacity by a sixteenth.
 
-// dropQuery is answered with the number of counters.
+// dropQuery asks a node to drop counters. The answer is their number.
 var dropQuery = query.New("junk", query.JSON[drop](), query.Number)
 
 // drop asks all holders to drop disposable counters.
@@ -36,11 +37,12 @@ type drop struct {
 	UpTo   int64  `json:"up_to"`   // UpTo also makes counters with at most this many units disposable.
 	Last   rank   `json:"last"`    // Last is the rank of the last counter to drop.
 	Salt   uint64 `json:"salt"`    // Salt makes the lots of each drop different.
-	Purge  bool   `json:"purge"`   // Purge is true if an operator has asked. No estimates are kept then.
+	Purge  bool   `json:"purge"`   // Purge is true if an operator has asked. No approximate counts are kept then.
 	DryRun bool   `json:"dry_run"` // DryRun only counts the counters.
 }
 
-// rank orders disposable counters: the oldest first, so that a real customer has the most time for a second request, then by lot.
+// rank is the order in which disposable counters are dropped. The oldest go first, so that a real customer has the most time for
+// a second request. Lots decide between counters of the same age.
 type rank struct {
 	Age int64  `json:"age"` // Age is the counter's age in nanoseconds.
 	Lot uint64 `json:"lot"` // Lot is a salted hash of the counter's fingerprint, which breaks ties.
@@ -55,8 +57,10 @@ func (d *drop) rank(s holder.Suspect) rank {
 }
 
 const (
-	dropOneIn       = 8    // one counter in this many is dropped at a time, but at most half of the disposable ones
-	leastDisposable = 32   // fewer disposable counters than the capacity divided by this are no flood, and stay
+	// One counter in dropOneIn is dropped at a time, but at most half of the disposable ones.
+	dropOneIn = 8
+	// Fewer disposable counters than the capacity divided by leastDisposable are no flood, and stay.
+	leastDisposable = 32
 	sampleSize      = 8192 // sampleSize is how many counters suffice to choose a drop.
 )
 
@@ -70,9 +74,9 @@ func (c *Cluster) makeRoom() {
 		}
 		for again := true; again; {
 			began := time.Now()
-			rest := shortBeat // the copies of dropped counters go meanwhile
+			rest := shortBeat // This lets the replicas drop their copies of the counters.
 			if again = c.dropDisposable(); !again {
-				rest = max(rest, 4*time.Since(began)) // so that a node that is simply too small does not sweep all the time
+				rest = max(rest, 4*time.Since(began)) // A node that is simply too small must not sweep all the time.
 			}
 			select {
 			case <-c.stop:
@@ -85,8 +89,8 @@ func (c *Cluster) makeRoom() {
 
 func (c *Cluster) gauge() *shard.Inflow { return c.config.Room.Inflow() }
 
-// reviewGrowth tells the gauge how many counts the view assigns to this node. While partitions arrive, it estimates
-// that from the complete ones, once they are a third.
+// reviewGrowth gives the inflow gauge the number of counts that the view assigns to this node. While partitions are still
+// arriving, it extrapolates from the complete ones, once they are a third of all.
 func (c *Cluster) reviewGrowth() {
 	view, now := c.View(), c.now()
 	assigned := int64(view.Owned(c.self.Name) + c.Replicas()*view.ReplicasAt(c.self.Name))
@@ -103,7 +107,8 @@ func (c *Cluster) reviewGrowth() {
 	}
 }
 
-// mustDrop reports whether new keys crowd this node. Copies do not count, unless they may be those of a known flood.
+// mustDrop reports whether new keys crowd this node. Counts that have arrived as copies are no reason, unless they may belong to
+// a known flood.
 func (c *Cluster) mustDrop() bool {
 	if !c.config.Room.Crowded() {
 		return false
@@ -124,13 +129,17 @@ func (c *Cluster) dropDisposable() bool {
 		return false
 	}
 	dropped, _ := c.dropEverywhere(context.Background(), d)
-	c.flooded.CompareAndSwap(false, dropped > 0) // the others' drops may have ended the crowding before this node's began
+	// Set the flag here too, because the other nodes' drops may have ended the crowding before this node's own drop began.
+	c.flooded.CompareAndSwap(false, dropped > 0)
 	return dropped > 0
 }
 
-// chooseDisposable chooses what to drop, by a sample of the partitions that this node holds. A holder forgets its
-// marks when it stops. So if the node has been crowded since its start, counters with a single unit are disposable
-// as well: if dropping marked ones was not enough, or if they are the majority, which may leave no room for a new one.
+// chooseDisposable chooses what to drop, by a sample of the partitions that this node holds. It tries the used-once counters
+// first.
+//
+// A holder forgets which counters were used once when it stops. So if the node has been crowded since its start, all counters
+// with a single unit may be disposable as well. They are if an earlier drop was not enough, or if they are the majority, which
+// may leave no capacity for a new counter.
 func (c *Cluster) chooseDisposable() (_ drop, found bool) {
 	room, at := c.config.Room, c.clock()
 	for upTo := range int64(2) {
@@ -162,10 +171,11 @@ func (c *Cluster) chooseDisposable() (_ drop, found bool) {
 	return drop{}, false
 }
 
-// Flooded reports whether counters were dropped while this node was crowded, and the node has neither been purged nor become
-// emptier since. A drop alone does not end that, because it takes only an eighth of the counters.
+// Flooded reports whether counters were dropped while this node was crowded, and the node has neither been purged nor become much
+// emptier since. A drop alone does not end that state, because it takes only an eighth of the counters.
 //
-// A node that only drops counters for a fuller one is not flooded: each drop could take it across the level of the end.
+// A node that drops counters only because a fuller node has asked is not flooded. Each drop could take it below the level at
+// which the state ends, so the state would flap.
 func (c *Cluster) Flooded() bool {
 	room := c.config.Room
 	capacity := room.Capacity()
@@ -175,14 +185,14 @@ func (c *Cluster) Flooded() bool {
 	return c.flooded.Load()
 }
 
-// Purge drops all disposable counters on all nodes, see [holder.Partition.Disposable], and their long estimates. With dryRun it only
-// counts the counters. unreached is the number of living members that did not answer.
+// Purge drops all disposable counters on all nodes, see [holder.Partition.Disposable], and the long-lived approximate counts.
+// With dryRun it only counts the counters. unreached is the number of living members that did not answer.
 func (c *Cluster) Purge(ctx context.Context, upTo int64, dryRun bool) (counters, unreached int) {
 	return c.dropEverywhere(ctx, drop{UpTo: upTo, Last: rank{math.MinInt64, math.MaxUint64}, Purge: true, DryRun: dryRun})
 }
 
-// WatchDrops makes the node call watcher with the fingerprint of each count above 0, just before it drops that as disposable.
-// The watcher must not wait.
+// WatchDrops makes the node call watcher with the fingerprint of each disposable counter above 0, just before it drops that
+// counter. The watcher must not wait.
 func (c *Cluster) WatchDrops(watcher func(fingerprint uint64)) { c.onDrop.Store(&watcher) }
 
 func (c *Cluster) reportDrop(p *holder.Partition, fingerprint uint64) {
@@ -195,6 +205,8 @@ func (c *Cluster) dropEverywhere(ctx context.Context, d drop) (counters, unreach
 	return sumOfAll(ctx, c, dropQuery, d, c.answerDrop)
 }
 
+// answerDrop drops the disposable counters up to the rank d.Last in the partitions that this node holds, and returns their
+// number.
 func (c *Cluster) answerDrop(_ context.Context, d drop) (int, error) {
 	wasCrowded := c.config.Room.Crowded()
 	at, total, out := c.clock(), 0, newOutput()
@@ -217,9 +229,9 @@ func (c *Cluster) answerDrop(_ context.Context, d drop) (int, error) {
 			p.Tick(c.now(), &out.Out)
 		})
 		if total > before && !d.DryRun {
-			c.partitions[i].Table().Compact(at) // the step has advanced the table to at least this instant
+			c.partitions[i].Table().Compact(at) // The step has advanced the table to at least this instant.
 		}
-		if len(out.Messages) >= queueSize { // so that the replicas do not wait for the last partition
+		if len(out.Messages) >= queueSize { // The replicas must not wait for the last partition.
 			c.emit(out)
 			out = newOutput()
 		}
@@ -238,7 +250,7 @@ func (c *Cluster) answerDrop(_ context.Context, d drop) (int, error) {
 	return total, nil
 }
 
-// SketchErrors returns for about what share of new keys this node's estimates are far too high.
+// SketchErrors returns for about what fraction of new keys this node's approximate counts are far too high.
 func (c *Cluster) SketchErrors() shard.SketchErrors {
 	return c.config.Room.SketchErrors(c.clock())
 }

@@ -20,7 +20,7 @@ func (c *Cluster) Forget(ctx context.Context, name string) (found bool, unreache
 	for _, answer := range answers {
 		found = found || answer == forgotten
 	}
-	// From now on this node's own answers do not show the member.
+	// Wait for the new View, so that this node's own answers no longer show the member.
 	_ = c.Await(ctx, func(v *ring.View) bool {
 		m, listed := v.Member(name)
 		return !listed || m.State != ring.Failed
@@ -28,6 +28,7 @@ func (c *Cluster) Forget(ctx context.Context, name string) (found bool, unreache
 	return found, len(silent)
 }
 
+// forget removes a failed or awaited member on this node, and reports whether there was one.
 func (c *Cluster) forget(name string) (found bool) {
 	failed := c.config.Members.Forget(name)
 	awaited := c.roster.Forget(name)

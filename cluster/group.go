@@ -13,8 +13,8 @@ import (
 	"weir/rpc"
 )
 
-// group is a group of checks on its way to the node that decides it. The first node has one,
-// and so has every node that cannot decide a forwarded group at once.
+// group is a group of checks on its way to the node that decides it. The first node, which has received the request, has one for
+// each group that it cannot decide at once. So has every node to which the group is forwarded.
 type group struct {
 	checks  []leaky.Check
 	round   txn.Round
@@ -28,10 +28,10 @@ type group struct {
 	// copied is closed when the replica knows of the group's refund. It is nil if the answer need not wait for that.
 	copied chan struct{}
 
-	// maybeApplied says that a node has failed after it may have applied a charge or a refund.
-	// A retry could apply it twice.
+	// maybeApplied is true if a node has failed after it may have applied a charge or a refund. A retry could apply that twice.
 	maybeApplied bool
-	// maybeTaken says the same of a take. That is repeated, because the caller needs a decision.
+	// maybeTaken is true if a node has failed after it may have applied a take. A take is repeated all the same, because the
+	// caller needs a decision.
 	maybeTaken bool
 
 	// Only the first node uses the fields below.
@@ -42,7 +42,8 @@ type group struct {
 	err    error  // err is the error that caused reason, or nil if no failed call did.
 }
 
-// receiver is a node that gets groups, with the history of these groups.
+// receiver is the next node for some groups, with what their call says about their way so far. Groups with equal receivers can
+// share a call.
 type receiver struct {
 	node   rpc.Node
 	hop    uint8    // hop is the Hop of the rpc.DecideRequest. From 1 on, the node passes groups on instead of naming their holder.
@@ -83,8 +84,8 @@ func (g *group) mustNotRetry(err error) bool {
 	return (action == leaky.Charge || action == leaky.Refund) && g.mayCount(err)
 }
 
-// mayCount reports whether the group's cost may have reached a node whose call has failed. A ticket
-// counts once, however often it arrives.
+// mayCount reports whether a node may have counted the group's cost although its call has failed. Slots do not matter here,
+// because a ticket counts once, however often it arrives.
 func (g *group) mayCount(err error) bool {
 	failure, ok := errors.AsType[*rpc.Error](err)
 	return ok && failure.Sent && slices.ContainsFunc(g.checks, func(c leaky.Check) bool { return c.Cost > 0 && !c.Rule.Traits().Tickets })
@@ -148,7 +149,8 @@ func (c *Cluster) noteAnswer(p *peer, groups []*group, reply *rpc.DecideReply, e
 		case !answer.NotHolder:
 			g.results = append(g.results, answer.Results...)
 			g.route = holder.Route{Action: holder.Decide, Degraded: answer.Degraded}
-		case answer.Holder != "": // if it is unknown here, the node that has named it can still reach it
+		// If the named holder is unknown here, the call fails, and returns to the node that has named it and can reach it.
+		case answer.Holder != "":
 			g.route = holder.Route{Action: holder.Forward, To: c.nodeNamed(answer.Holder)}
 		default:
 			g.route = holder.Route{Action: holder.Fail}
@@ -156,6 +158,7 @@ func (c *Cluster) noteAnswer(p *peer, groups []*group, reply *rpc.DecideReply, e
 	}
 }
 
+// reasonOf returns the reason that metrics give for the error of a call.
 func reasonOf(err error) Reason {
 	if errors.Is(err, errNoMember) {
 		return ReasonNoHolder

@@ -1,8 +1,9 @@
 package cluster
 
-// A seal, a full copy and the first merge after a failure take time for each count of a partition, under its lock. A call
-// for that partition then holds up the reader of its connection, and so the calls and heartbeats behind it. That is no
-// fault: such a cluster works, and settles after at most one stall.
+// Sealing, copying or first merging a partition takes time for each of its counts, under the partition's lock. A forwarded call
+// for that partition then holds up the reader of its connection, and so the calls and heartbeats behind it. This file warns of
+// partitions that are large enough for that to matter. They are no fault: such a cluster works, and settles after at most one
+// stall.
 
 import (
 	"fmt"
@@ -11,10 +12,10 @@ import (
 )
 
 const (
-	// largeCounts is the partition size up to which a node's failure holds no other partition up for half a second.
+	// largeCounts is the size of a partition up to which a node's failure holds up no other partition for half a second.
 	largeCounts = 100_000
-	// largeFactor is how many times the average of the others a large partition must also exceed. If all partitions were
-	// large, another key would not help.
+	// largeFactor is by how much a large partition must also exceed the average of the others. If all partitions were large,
+	// choosing another key would not help.
 	largeFactor = 10
 )
 
@@ -37,7 +38,7 @@ func (c *Cluster) largePartition() int {
 	for i := range c.partitions {
 		hasLarge = hasLarge || c.partitions[i].Table().Len() > largeCounts
 	}
-	if !hasLarge { // so that the usual node takes no lock
+	if !hasLarge { // The usual node returns here, without taking a lock.
 		return 0
 	}
 	var held []int
@@ -50,8 +51,8 @@ func (c *Cluster) largePartition() int {
 	return outlier(held)
 }
 
-// outlier returns the largest of the sizes if it is beyond the bound, and else 0. The average is that of the others,
-// because a node of a large cluster holds only a few partitions.
+// outlier returns the largest of the sizes if it exceeds both largeCounts and largeFactor times the average, and otherwise 0. The
+// average leaves the largest size out, because a node of a large cluster holds only a few partitions.
 func outlier(sizes []int) int {
 	largest, sum := 0, 0
 	for _, n := range sizes {
@@ -65,7 +66,7 @@ func outlier(sizes []int) int {
 	return largest
 }
 
-// warnIfLarge warns when this node has come to hold a large partition. It returns whether it holds one, for the next call.
+// warnIfLarge warns if this node holds a large partition, unless hasWarned is true. Pass its result to the next call.
 func (c *Cluster) warnIfLarge(hasWarned bool) (isLarge bool) {
 	counts := c.largePartition()
 	if counts > 0 && !hasWarned {

@@ -7,11 +7,11 @@ import (
 	"weir/rpc"
 )
 
-// noteFrame notes that a frame has arrived from a peer, on any connection.
+// noteFrame notes that a frame has arrived from a peer. sign is inbound or outbound, by the connection on which it came.
 func (c *Cluster) noteFrame(now int64, from rpc.Node, sign uint32) {
 	p := c.members.Load().peer(from)
 	p.note(sign)
-	if p != nil && !p.connected() && c.peers.Silent(now, from) { // the peer is back
+	if p != nil && !p.connected() && c.peers.Silent(now, from) { // The peer is back.
 		p.endBackOff()
 	}
 	c.peers.NoteAlive(now, from)

@@ -21,19 +21,20 @@ const (
 	suspectsItself                  // suspectsItself applies only to this node. Most others seem slow, so it may be the slow one.
 )
 
-// trouble is a group of conditions. The log names a member once in each.
+// trouble is a class of conditions. The log names a member once for each trouble, even if its condition changes within that
+// class.
 type trouble uint8
 
 const (
 	none    trouble = iota
-	absent          // the cluster goes on without the member
-	present         // the member takes part, but badly
-	closed          // the member cannot be called
+	absent          // absent means that the cluster goes on without the member.
+	present         // present means that the member takes part, but badly.
+	closed          // closed means that the member cannot be called.
 	troubles
 )
 
-// stages has the trouble that each condition means, and how long it must last before the log names
-// the member. Shorter ones mend themselves, or gossip soon reports a failure.
+// stages has the trouble that each condition means, and how long it must last before the log names the member. Shorter troubles
+// end by themselves, or gossip soon reports a failure.
 var stages = [...]struct {
 	trouble
 	patience time.Duration
@@ -41,7 +42,7 @@ var stages = [...]struct {
 	answering:      {none, 0},
 	failed:         {absent, 0},
 	gossipFails:    {absent, patience},
-	slow:           {present, 3 * time.Second}, // the backlog after a pause takes one
+	slow:           {present, 3 * time.Second}, // The backlog after a pause takes one second.
 	callsFail:      {present, patience},
 	callsOut:       {closed, 0},
 	suspectsItself: {present, patience},
@@ -50,11 +51,11 @@ var stages = [...]struct {
 const (
 	patience = 15 * time.Second // patience is the longest time that a condition must last before the log names the member.
 
-	// rollOut is how long policies may differ. Kubernetes takes up to a minute for a new file.
+	// rollOut is how long policies may differ before the log warns. Kubernetes takes up to a minute to deliver a new file.
 	rollOut = 2 * time.Minute
 
-	// reportAgain is the least time between two warnings of the same kind about one member. The
-	// logger may leave out a line that comes within a minute, and the last line must be true.
+	// reportAgain is the least time between two warnings of the same kind about one member. The logger may drop a line that
+	// repeats within a minute, and the last line in the log must be true.
 	reportAgain = 65 * time.Second
 )
 
@@ -84,7 +85,7 @@ type observed struct {
 	differs int64
 }
 
-// become notes the condition, and reports whether to log it.
+// become notes the member's present condition, and reports whether to log it now.
 func (o *observed) become(now int64, to condition) bool {
 	next := stages[to]
 	if next.trouble != o.trouble {
@@ -108,7 +109,8 @@ func (c *Cluster) observe(now int64) {
 	}
 	own, _ := members.view.Member(c.self.Name)
 	c.oneWay.review(now, own, members)
-	unreached := c.oneWay.isolation() == uncalled // the node logs that, and cannot judge load or the others meanwhile
+	// If no peer can call this node, it can judge neither its own load nor the others. The node logs that fault elsewhere.
+	unreached := c.oneWay.isolation() == uncalled
 	for _, m := range members.view.Members() {
 		o := c.observer.members[m.Name]
 		if o == nil {
@@ -116,7 +118,7 @@ func (c *Cluster) observe(now int64) {
 			c.observer.members[m.Name] = o
 		}
 		if unreached {
-			o.since = now // no patience runs out
+			o.since = now // No trouble lasts long enough to be logged.
 		}
 		if m.Name == c.self.Name {
 			c.observer.self(now, o, self)
@@ -147,7 +149,7 @@ func (c *Cluster) contact(now int64, m ring.Member, p *peer) contact {
 	to := contact{Health: c.peers.Health(now, p.node), failed: m.State == ring.Failed}
 	to.oneWay = c.oneWay.toPeers[p.node].isClosed()
 	if to.failed {
-		p.failure.Store(nil) // must not count when the member is back
+		p.failure.Store(nil) // An old error must not count when the member is back.
 	}
 	if err := p.failure.Load(); err != nil {
 		to.err = *err
@@ -172,7 +174,7 @@ func (c *contact) condition() condition {
 	return answering
 }
 
-// self logs when this node begins or ceases to seem slow itself.
+// self logs when this node begins or ceases to suspect that it is slow itself.
 func (w *observer) self(now int64, o *observed, to condition) {
 	if !o.become(now, to) {
 		return
@@ -184,8 +186,7 @@ func (w *observer) self(now int64, o *observed, to condition) {
 	}
 }
 
-// state logs that a member is active for the first time, or that it has died so briefly that no
-// View has shown it.
+// state logs that a member is active for the first time, or that it has restarted so quickly that no View has shown it as failed.
 func (w *observer) state(o *observed, m ring.Member) {
 	if o.Boot != m.Boot && o.State == ring.Active {
 		w.log.Warn("a node died and started again; look for the reason in its log", "node", m.Name)
@@ -199,8 +200,8 @@ func (w *observer) state(o *observed, m ring.Member) {
 	}
 }
 
-// policy warns of a member that has had another policy for long. Each node decides by its own, so a
-// caller's limits depend on the node that it asks.
+// policy warns of a member whose policy has differed from this node's for rollOut. Each node decides by its own policy, so a
+// caller's limits then depend on the node that it asks.
 func (w *observer) policy(now int64, o *observed, own string) {
 	switch {
 	case o.State != ring.Active || o.Policy == own:
@@ -209,7 +210,7 @@ func (w *observer) policy(now int64, o *observed, own string) {
 		o.differs = now
 	case o.differs > 0 && now-o.differs >= int64(rollOut):
 		w.log.Warn("a node has another policy than this one, so limits depend on the node; give all nodes the same file", "node", o.Name, "policy", o.Policy, "own", own)
-		o.differs = -1 // logged
+		o.differs = -1
 	}
 }
 
@@ -244,7 +245,7 @@ func (w *observer) condition(now int64, o *observed, c contact) {
 	}
 }
 
-// seconds formats nanoseconds for the log, with a decimal if they are few.
+// seconds formats nanoseconds for the log, in whole seconds, or in tenths below ten seconds.
 func seconds(ns int64) string {
 	unit := time.Second
 	if ns < int64(10*time.Second) {
@@ -260,7 +261,7 @@ func (w *observer) departures(view *ring.View) {
 			continue
 		}
 		delete(w.members, name)
-		if o.State != ring.Failed { // else it was forgotten
+		if o.State != ring.Failed { // A failed member has not left, but was forgotten.
 			w.log.Info("a node has left", "node", name)
 		}
 	}

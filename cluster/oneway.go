@@ -1,8 +1,8 @@
 package cluster
 
-// A firewall or a changed address can leave a node able to call out, while no other can call it. Gossip does not show
-// that reliably, because the node refutes each report of its death. So nodes compare the two directions of their
-// connections. Silence proves nothing here: a peer that hangs, starts or is dead sends in neither direction. But if all
+// A firewall or a changed address can leave a node able to call out, while no other node can call it. Gossip does not show that
+// reliably, because the node refutes each report of its death. So once a second, in rounds, nodes compare the two directions of
+// their connections. Silence alone proves nothing: a peer that hangs, starts or is dead sends in neither direction. But if all
 // peers stay silent although gossip lists them as active, both directions are closed.
 
 import (
@@ -14,11 +14,11 @@ import (
 	"weir/rpc"
 )
 
-// The signs of life of a peer.
+// These bits are the signs of life that a peer can give in a round.
 const (
-	inbound   uint32 = 1 << iota // a frame has arrived on a connection that the peer has opened
-	outbound                     // it has answered a call or a heartbeat of this node
-	heartbeat                    // it has answered a heartbeat, which takes a connection in each direction
+	inbound   uint32 = 1 << iota // inbound means that a frame has arrived on a connection that the peer has opened.
+	outbound                     // outbound means that the peer has answered a call or a heartbeat of this node.
+	heartbeat                    // heartbeat means that the peer has answered a heartbeat, which needs both directions.
 )
 
 const (
@@ -26,9 +26,10 @@ const (
 	oneWayRound = time.Second
 	// oneWayRounds is how many rounds with signs of only one direction prove that the other is closed.
 	oneWayRounds = 3
-	// quietRounds is how many rounds without any sign end that verdict.
+	// quietRounds is how many rounds without any sign erase the evidence that a direction is closed.
 	quietRounds = 5
-	// healedRounds is how many rounds with answered heartbeats end this node's isolation. In the second, it learns of takeovers.
+	// healedRounds is how many rounds with answered heartbeats end this node's isolation. In the second round, the node learns of
+	// takeovers.
 	healedRounds = 2
 )
 
@@ -43,7 +44,7 @@ func (p *peer) note(signs uint32) {
 // counts the rounds with signs of only the other direction, and quiet the latest rounds without any sign.
 type direction struct{ missed, quiet int }
 
-// after returns the evidence after a round with these signs, of which the wanted one shows that the direction is open.
+// after returns the evidence after a round with these signs. wanted is the sign that shows that the direction is open.
 func (d direction) after(signs, wanted uint32) direction {
 	switch {
 	case signs&wanted != 0:
@@ -63,18 +64,18 @@ type isolation uint32
 
 const (
 	connected isolation = iota
-	uncalled            // peers answer this node, but none calls it
-	mute                // this node can call none of its peers, although they live
+	uncalled            // uncalled means that peers answer this node, but none calls it.
+	mute                // mute means that this node can call none of its peers, although they live.
 )
 
-// oneWay knows which members can only call out.
+// oneWay detects members that can only call out, and whether this node is cut off in either direction.
 type oneWay struct {
 	// state is this node's isolation, as of the last round.
 	state atomic.Uint32
 	// names has the members that can only call out, including this node if it is uncalled. It is nil before the first round.
 	names atomic.Pointer[[]string]
 
-	// Only the goroutine that ticks the partitions uses these.
+	// Only the goroutine that ticks the partitions uses the fields below.
 	roundAt int64                  // roundAt is when the present round began, on the steady clock.
 	silent  int                    // silent is the number of rounds in a row without any sign, although peers were active.
 	healed  int                    // healed is the number of rounds in a row with an answered heartbeat.
@@ -91,7 +92,7 @@ func (w *oneWay) members() []string {
 	return nil
 }
 
-// review ends a round, if that is due.
+// review ends a round if that is due, and updates the evidence and this node's isolation from the signs of that round.
 func (w *oneWay) review(now int64, self ring.Member, m *members) {
 	if now-w.roundAt < int64(oneWayRound) {
 		return
@@ -121,18 +122,19 @@ func (w *oneWay) review(now int64, self ring.Member, m *members) {
 	if all&heartbeat == 0 {
 		w.healed = 0
 	}
-	if self.State == ring.Active || w.toSelf.isClosed() { // peers may not know a node that joins or leaves
+	if self.State == ring.Active || w.toSelf.isClosed() { // Peers may not know a node that joins or leaves.
 		w.toSelf = w.toSelf.after(all, inbound)
 	}
 	state := w.isolation()
 	switch {
 	case w.toSelf.isClosed():
 		state = uncalled
-	case len(names) > 1 && all&outbound == 0: // with a single peer, the fault may be that peer's
+	case len(names) > 1 && all&outbound == 0: // With a single peer, the fault may be that peer's.
 		state = mute
 	case w.silent >= silentRounds(active):
 		state = mute
-	case w.healed >= healedRounds: // calls may succeed sooner, while this node still decides partitions that others hold
+	// Calls may succeed sooner, but this node then still decides partitions that others have taken over.
+	case w.healed >= healedRounds:
 		state = connected
 	case active+leaving == 0:
 		state = connected
@@ -145,8 +147,8 @@ func (w *oneWay) review(now int64, self ring.Member, m *members) {
 	w.state.Store(uint32(state))
 }
 
-// silentRounds returns how many rounds without any sign prove that both directions are closed. A single peer gets more,
-// because it may hang, and gossip needs time to report that.
+// silentRounds returns how many rounds without any sign prove that both directions are closed. A single peer gets more rounds,
+// because it may just hang, and gossip needs time to report that.
 func silentRounds(activePeers int) int {
 	if activePeers == 1 {
 		return quietRounds

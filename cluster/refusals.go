@@ -25,7 +25,7 @@ const (
 	cacheFor = 100 * time.Millisecond
 )
 
-// refusalSlot has the latest refusal of all fingerprints that share the slot.
+// refusalSlot has the latest refusal among all fingerprints that map to the slot.
 type refusalSlot struct {
 	// seen is the fingerprint of the last refusal. A count is cached only if the last two refusals
 	// in this slot are its own, because most counts refuse once.
@@ -35,6 +35,7 @@ type refusalSlot struct {
 	oldest atomic.Uint64 // oldest is the oldest version whose refusals are still valid in this slot. A refund raises it.
 }
 
+// refusal is a cached refusal. It applies only to a check with the same fingerprint, rule and cost.
 type refusal struct {
 	version     uint64 // version is that of the cache before the call that brought the refusal.
 	fingerprint uint64
@@ -45,7 +46,7 @@ type refusal struct {
 	until       int64 // until is when the cache stops repeating the refusal, on the steady clock.
 }
 
-// slot returns the slot of a fingerprint. It ignores the lowest bit, see [leaky.Invented].
+// slot returns the slot of a fingerprint. It ignores the lowest bit, which is a flag and not random, see [leaky.Invented].
 func (r *refusals) slot(fingerprint uint64) *refusalSlot {
 	return &r.slots[fingerprint>>1%refusalSlots]
 }
@@ -63,15 +64,15 @@ func (r *refusals) find(check *leaky.Check, now int64) (leaky.Result, bool) {
 	passed := time.Duration(now - last.answered)
 	res := last.result
 	res.RetryAfter -= passed
-	res.ResetAfter = max(res.ResetAfter-passed, 0) // a penalized count may be empty
+	res.ResetAfter = max(res.ResetAfter-passed, 0) // A count with a penalty may be empty already.
 	return res, true
 }
 
 // note caches the result of a call if it is a refusal. version and sent were read before the call,
 // answered after it.
 func (r *refusals) note(check *leaky.Check, res leaky.Result, version uint64, sent, answered int64) {
-	// Four refusals are not cached. A lockout must count every failure. A full node may have room again
-	// at any time. Meters, periods and slots often get units back. A ban always reports the same wait.
+	// Four kinds of refusal are not cached. A lockout must count every failure. A full node may have capacity again at any time.
+	// Meters, periods and slots often get units back. A ban always reports the same wait.
 	if res.Allowed || res.NoCapacity || !check.Rule.Traits().CachesRefusals || check.Rule.Bans() {
 		return
 	}
@@ -86,8 +87,8 @@ func (r *refusals) note(check *leaky.Check, res leaky.Result, version uint64, se
 	slot.last.Store(&refusal{version, check.Fingerprint, check.Rule, check.Cost, res, answered, until})
 }
 
-// forget invalidates the refusals of refunded counts, also those that are still on their way here. Strangers can cause
-// any number of refunds, so the other counts keep theirs.
+// forget invalidates the refusals of refunded counts, including refusals that are still on their way here. It leaves the other
+// counts' refusals, because unauthenticated clients can cause any number of refunds.
 func (r *refusals) forget(groups [][]leaky.Check) {
 	for _, checks := range groups {
 		for i := range checks {

@@ -1,11 +1,11 @@
 package cluster
 
-// A node's roll, a [roster.Roster], is what it knows about the members, also those from before its start. With the roll, the node
-// finds out whether the cluster has restarted without a member. This file connects the roll to the view and the other nodes.
+// A node's [roster.Roster] lists the members that it knows, including those from before its start. With it, the node finds out
+// whether the cluster has restarted without a member. This file connects the roster to the view and to the other nodes.
 //
-// The node that stopped last may have later counts than all others, so the cluster waits for every member. It does not
-// wait for one that was renamed or dismissed, or that left while the others ran on. It does wait for one that was
-// listed as failed, because that node may have been cut off, and gone on counting.
+// The node that stopped last may have later counts than all others, so the cluster waits for every member. It does not wait for a
+// member that was renamed or dismissed, or that left while the others ran on. It does wait for a member that was listed as
+// failed, because that node may have been cut off, and gone on counting.
 
 import (
 	"context"
@@ -15,19 +15,20 @@ import (
 	"weir/ring"
 )
 
-// awaitedMembers is the roll, and passes an operator's orders on to the failure detector. The detector has its own list of
-// awaited members, because it awaits a member until this node has seen it, whatever the other nodes have seen.
+// awaitedMembers wraps the roster, and passes an operator's orders on to the failure detector too. The detector has its own list
+// of awaited members, because it awaits a member until this node has seen it, whatever the other nodes have seen.
 type awaitedMembers struct {
 	*roster.Roster
 	c *Cluster
 }
 
-// Forget stops awaiting a member, and reports whether this node did.
+// Forget stops awaiting a member, and reports whether that member was awaited.
 func (a awaitedMembers) Forget(name string) bool {
-	inDetector := a.c.peers.ForgetAwaited(a.c.now(), name) // first, because a change of the roll saves both lists
+	// The detector comes first, because a change of the roster saves both lists.
+	inDetector := a.c.peers.ForgetAwaited(a.c.now(), name)
 	inRoster := a.Roster.Forget(name)
 	if inDetector {
-		a.c.tick(a.c.now(), func(int) bool { return true }) // so that the next answer is not degraded
+		a.c.tick(a.c.now(), func(int) bool { return true }) // Tick now, so that the next answer is not degraded.
 	}
 	return inDetector || inRoster
 }
@@ -38,7 +39,7 @@ func (a awaitedMembers) Dismiss() {
 	a.Roster.Dismiss()
 }
 
-// seeMembers shows the roll a new view.
+// seeMembers passes the members of a new view to the roster.
 func (c *Cluster) seeMembers(view *ring.View) {
 	var others []roster.Member
 	for _, m := range view.Members() {
@@ -51,7 +52,8 @@ func (c *Cluster) seeMembers(view *ring.View) {
 	c.roster.See(others)
 }
 
-// reviewRoster asks the other nodes about the members that this one awaits, until their counts have expired.
+// reviewRoster asks the other nodes whether they have met the members that this node awaits. It gives those members up once their
+// counts have expired.
 func (c *Cluster) reviewRoster() {
 	if !c.roster.Awaits() {
 		return

@@ -9,8 +9,8 @@ import (
 	"weir/rpc"
 )
 
-// route decides each group if this node holds its partition, and else finds out where the group
-// must go. It reports whether all groups are done here, so that [Cluster.complete] is not needed.
+// route decides each group whose partition this node holds, and finds the route of each other group. It reports whether nothing
+// is left to do here, so that [Cluster.complete] is not needed.
 func (c *Cluster) route(groups []*group, at int64) (done bool) {
 	out := newOutput()
 	done = true
@@ -22,12 +22,13 @@ func (c *Cluster) route(groups []*group, at int64) (done bool) {
 	return done
 }
 
-// mustPassOn reports whether this node has to forward the group itself. The first node of a
-// group only gets the name of the holder and calls it.
+// mustPassOn reports whether this node has to forward the group itself. At hop 0 it only names the holder, and the node that has
+// received the request calls the holder.
 func (g *group) mustPassOn() bool { return g.route.Action == holder.Forward && g.call.Hop > 0 }
 
-// complete waits for the groups that wait at this node, and passes on those that another node
-// holds. A group can change between the two a few times while its partition moves.
+// complete finishes the groups that route has left: it waits for the waiting groups, and passes on the groups that another node
+// holds. While its partition moves, a group can alternate between the two a few times. Finally, complete waits until the replicas
+// have the refunds.
 func (c *Cluster) complete(ctx context.Context, groups []*group) {
 	const rounds = 4
 	for range rounds {
@@ -61,12 +62,12 @@ func (c *Cluster) complete(ctx context.Context, groups []*group) {
 	c.awaitCopies(ctx, groups)
 }
 
-// maxQuick is the number of groups that a healthy node always decides within the timeout of
-// passOn, even if it is busy. A timeout with more groups is no evidence of a failure.
+// maxQuick is the number of groups that a healthy node always decides within the timeout of passOn, even if it is busy. A timeout
+// with more groups is no evidence of a failure.
 const maxQuick = 16
 
-// passOn forwards groups to the node that should hold their partitions. If it does not decide a
-// group, this node routes the group again with that knowledge.
+// passOn forwards groups to the node that should hold their partitions. If that node does not decide a group, this node notes the
+// failure and routes the group again, which may make it take over.
 func (c *Cluster) passOn(ctx context.Context, to receiver, groups []*group) {
 	for len(groups) > 0 {
 		var batch []*group
@@ -86,7 +87,8 @@ func (c *Cluster) passOn(ctx context.Context, to receiver, groups []*group) {
 			case err == nil && g.route.Action == holder.Decide:
 				continue
 			case g.maybeApplied || code == rpc.CodeOverloaded || paused || tooMany || ctx.Err() != nil:
-				// This node, its caller or the number of groups is the reason, not the other node.
+				// A retry would be unsafe, or the cause is this node, its caller or the number of groups. So the other node is
+				// not blamed.
 				g.route = holder.Route{Action: holder.Fail}
 				continue
 			}
@@ -104,7 +106,8 @@ func (c *Cluster) passOn(ctx context.Context, to receiver, groups []*group) {
 // awaitCopies waits until the replicas know of all refunds. If a replica does not confirm in time,
 // the result is degraded: a failure now would undo the refund.
 func (c *Cluster) awaitCopies(ctx context.Context, groups []*group) {
-	ctx, cancel := context.WithTimeout(ctx, c.peers.RelayTimeout()) // nodes that have passed groups on wait longer
+	// The wait is short, because the nodes that have passed the groups on must still be waiting when it ends.
+	ctx, cancel := context.WithTimeout(ctx, c.peers.RelayTimeout())
 	defer cancel()
 	for _, g := range groups {
 		if g.copied == nil {

@@ -11,7 +11,7 @@ import (
 	"weir/rpc"
 )
 
-// delivery is the groups for one receiver, with the memory of their calls.
+// delivery has the groups for one receiver, and the reusable memory of their calls.
 type delivery struct {
 	to      receiver
 	groups  []*group
@@ -19,7 +19,7 @@ type delivery struct {
 	reply   rpc.DecideReply
 }
 
-// pack sorts groups by their next receivers.
+// pack divides groups into one delivery for each next receiver. The result is valid until the next call.
 func (s *store) pack(groups []*group) []delivery {
 	deliveries := s.deliveries[:0]
 	for _, g := range groups {
@@ -66,8 +66,8 @@ func (s *store) send(ctx context.Context, groups []*group) {
 
 func (c *Cluster) isOwn(d delivery) bool { return d.to.node == c.self }
 
-// sendTogether sends the deliveries without further goroutines, if each is one call on an open connection. It
-// reports whether it did. It does not send traced calls, because each span must end with its own reply.
+// sendTogether sends the deliveries without further goroutines, if each is one call on an open connection. It reports whether it
+// has sent them. It declines traced calls, because the span of each must end with its own reply.
 func (s *store) sendTogether(ctx context.Context, deliveries []delivery) bool {
 	if traces.Traced(ctx) {
 		return false
@@ -118,7 +118,7 @@ func (c *Cluster) forward(ctx context.Context, to receiver, groups []*group, mem
 		batch, rest := nextBatch(groups)
 		version, sent := c.refusals.version.Load(), c.now()
 		err := c.call(ctx, to, batch, c.config.ForwardTimeout, memory)
-		if err != nil { // the remaining ones would fail, too
+		if err != nil { // The remaining groups would fail too.
 			batch, rest = groups, nil
 		}
 		c.noteForward(batch, err, version, sent)

@@ -7,18 +7,18 @@ import (
 
 // Stats counts events since the start of a Cluster.
 type Stats struct {
-	Local        atomic.Int64          // groups of this node's callers that it tried to decide itself first
-	Forwarded    atomic.Int64          // groups of this node's callers that it sent to another node first
-	Replica      atomic.Int64          // local and forwarded groups that another node than the owner decided after a failure
-	Cached       atomic.Int64          // groups refused because of a recent refusal, without a call
-	Undone       atomic.Int64          // checks taken and refunded, because another check of their call was refused
+	Local        atomic.Int64          // Local counts the groups of this node's callers that it first tried to decide itself.
+	Forwarded    atomic.Int64          // Forwarded counts the groups of this node's callers that it first sent to another node.
+	Replica      atomic.Int64          // Replica counts the groups that a node other than the owner decided after a failure.
+	Cached       atomic.Int64          // Cached counts the groups that a cached refusal has refused, without a call.
+	Undone       atomic.Int64          // Undone counts the checks that were refunded because their transaction was refused.
 	Degraded     [reasons]atomic.Int64 // Degraded counts the groups with a degraded result, by Reason.
-	CountsCopied atomic.Int64          // counts sent to build copies, before partitions are handed over or replicated
-	HandedOver   atomic.Int64          // partitions handed over to their owner
-	TakenOver    atomic.Int64          // partitions taken from a holder that failed
-	Opened       atomic.Int64          // partitions opened because no node held them, as at the first start
-	Dropped      atomic.Int64          // counters of periods dropped because a node was crowded
-	Purged       atomic.Int64          // counters of periods dropped by [Cluster.Purge]
+	CountsCopied atomic.Int64          // CountsCopied counts the counts sent to build copies, for handovers and new replicas.
+	HandedOver   atomic.Int64          // HandedOver counts the partitions handed over to their owner.
+	TakenOver    atomic.Int64          // TakenOver counts the partitions taken from a failed holder.
+	Opened       atomic.Int64          // Opened counts the partitions opened because no node held them, as at the first start.
+	Dropped      atomic.Int64          // Dropped counts the counters of periods dropped because a node was crowded.
+	Purged       atomic.Int64          // Purged counts the counters of periods dropped by [Cluster.Purge].
 }
 
 // Stats returns the counters of the cluster.
@@ -28,12 +28,12 @@ func (c *Cluster) Stats() *Stats { return &c.stats }
 type Reason uint8
 
 const (
-	ReasonUnavailable Reason = iota // no connection, or it broke before the answer, or the answer was invalid
-	ReasonTimeout                   // no answer within the forward timeout
-	ReasonOverloaded                // too many calls to one node at the same time
-	ReasonNoHolder                  // no node that answered knows the holder
-	ReasonFailover                  // a replica has taken over, and may lack the holder's last changes
-	ReasonAlone                     // this node sees no other member, which may still decide
+	ReasonUnavailable Reason = iota // The connection was missing or broke, or the answer was invalid.
+	ReasonTimeout                   // No answer came within the forward timeout.
+	ReasonOverloaded                // Too many calls to one node were under way.
+	ReasonNoHolder                  // No node that answered knows the holder.
+	ReasonFailover                  // A replica has taken over, and may lack the holder's last changes.
+	ReasonAlone                     // This node sees no other member, although others may still decide.
 	reasons
 )
 
@@ -62,16 +62,16 @@ func (c *Cluster) LiveCounts() int {
 
 // Replication describes the state of the copies.
 type Replication struct {
-	Lag          time.Duration // greatest lag of any copy
-	Admitted     int64         // units that no copy has; without them callers could exceed their limits after a crash
-	Unreplicated int           // partitions without a copy; a crash would lose them
-	Held         int           // partitions that this node holds
-	Unheld       int           // partitions for which it has looked for a holder for five seconds or more
-	Moving       int           // partitions that are being copied or handed over
-	Inherited    int           // words kept apart since a failure, until the missing copies are merged
+	Lag          time.Duration // Lag is the age of the oldest change that a replica lacks.
+	Admitted     int64         // Admitted is the number of units that no copy has. A crash would let callers spend them again.
+	Unreplicated int           // Unreplicated is the number of partitions without a replica, which a crash would lose.
+	Held         int           // Held is the number of partitions that this node holds.
+	Unheld       int           // Unheld is the number of partitions whose holder this node has sought for unheldFor.
+	Moving       int           // Moving is the number of partitions that are being copied or handed over.
+	Inherited    int           // Inherited is the number of words that lineages keep until missing copies are merged.
 }
 
-// unheldFor is longer than a partition lacks a holder after any failure that nodes can handle.
+// unheldFor is how long a partition must lack a holder to count as unheld. Any failure that nodes can handle is over sooner.
 const unheldFor = 5 * time.Second
 
 // Replication returns the current state of the copies.

@@ -15,7 +15,7 @@ type store struct {
 	replies    []txn.Reply
 	results    []leaky.Result // results is the memory behind the Results of all replies.
 	groups     []group        // groups has the groups of this round that decideHeld could not decide.
-	undecided  []*group       // undecided points to those of groups that are not done yet.
+	undecided  []*group       // undecided points to the elements of groups that are not done yet.
 	deliveries []delivery
 	calls      []rpc.Call
 }
@@ -25,6 +25,7 @@ func (c *Cluster) NewStore() txn.Store { return &store{cluster: c} }
 
 func (s *store) NearLimit() *txn.NearLimit { return &s.cluster.nearLimit }
 
+// Lacks implements [txn.Store]. It can answer true only for a partition that this node decides.
 func (s *store) Lacks(partition uint32, fingerprints []uint64) bool {
 	if partition >= ring.Partitions {
 		return false
@@ -35,7 +36,7 @@ func (s *store) Lacks(partition uint32, fingerprints []uint64) bool {
 	return p.Decides(s.cluster.now()) && txn.Lacks(p.Table(), fingerprints)
 }
 
-// reset prepares an empty reply for each group, with room for the results of its checks.
+// reset prepares an empty reply for each group, with capacity for the results of its checks.
 func (s *store) reset(groups [][]leaky.Check) {
 	checks := 0
 	for _, g := range groups {

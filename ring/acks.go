@@ -11,8 +11,8 @@ import (
 // ackMemory is how long an answer shows that UDP works. A node probes each of 50 members about five times in it.
 const ackMemory = time.Minute
 
-// udpAcks remembers which members have answered a probe over UDP, to tell a slow member from a closed port.
-// It implements [memberlist.PingDelegate].
+// udpAcks remembers which members have answered a probe over UDP, so that warnings can distinguish a slow member from a closed
+// port. It implements [memberlist.PingDelegate].
 type udpAcks struct {
 	mu sync.Mutex
 	// last has the time of each member's latest answer, by the member's name. It is nil before the first answer. mu protects it.

@@ -32,9 +32,9 @@ func (e *JoinError) Error() string { return e.Address + ": " + e.Err.Error() }
 // Unwrap returns the cause.
 func (e *JoinError) Unwrap() error { return e.Err }
 
-// Alone reports whether this node has other seeds or failed members, but sees no living member.
-// Such a node may be cut off from members that still decide. A node is not alone if its seeds lead
-// only to itself, or if the last other member left in good order.
+// Alone reports whether this node has other seeds or failed members, but sees no living member. Such a node may be cut off from
+// members that still decide. A node is not alone if its seeds lead only to itself, or if the last other member has left in good
+// order.
 func (r *Ring) Alone() bool { return r.members.alone.Load() }
 
 // JoinErrors returns why this node cannot join its seeds and failed members, as of the last
@@ -46,9 +46,9 @@ var plainErrors = []struct {
 	part string
 	err  error
 }{
-	{"remote state is not encrypted", fmt.Errorf("%w, or %w", ErrSecret, errOtherPort)}, // as the answer of an HTTP server
+	{"remote state is not encrypted", fmt.Errorf("%w, or %w", ErrSecret, errOtherPort)}, // An HTTP server's answer causes this too.
 	{"invalid msgType", errOtherPort},
-	{"crypt", ErrSecret}, // cannot decrypt, is encrypted
+	{"crypt", ErrSecret}, // This matches "decrypt" and "encrypted".
 	{"connection refused", errors.New("connection refused")},
 	{"timeout", errNoAnswer},
 	{"deadline exceeded", errNoAnswer},

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// attempt runs a job in the background, one run at a time. A run that times out doubles the time of the next one. Only
-// one goroutine may use an attempt.
+// attempt runs a job in the background, one run at a time. A run that times out doubles the timeout of the next run. Only one
+// goroutine may use an attempt.
 type attempt struct {
 	// timeout is the time that the next run gets.
 	timeout time.Duration

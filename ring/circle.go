@@ -8,8 +8,8 @@ import (
 	"slices"
 )
 
-// circle has the points of the hash ring, as the ring library has them. The library places the owners. It would have
-// to sort all points again for each member to find the successors, and knows no zones.
+// circle has the points of the hash ring, in the same places as the ring library. The library places only the owners. To find the
+// successors, it would have to sort all points again for each member, and it knows no zones.
 type circle struct {
 	// members has the member of each point, as an index into the list of members. The points are in their order on the ring.
 	members []int16
@@ -47,7 +47,7 @@ func newCircle(members []Member) *circle {
 	return c
 }
 
-// next returns the first suitable member from the partition on, or noOwner.
+// next walks around the ring from the partition's position, and returns the first member that suits, or noOwner.
 func (c *circle) next(partition int, suits func(member int16) bool) int16 {
 	for i := range c.members {
 		if m := c.members[(c.starts[partition]+i)%len(c.members)]; suits(m) {
@@ -57,8 +57,9 @@ func (c *circle) next(partition int, suits func(member int16) bool) int16 {
 	return noOwner
 }
 
-// placeWithout returns the owners that the library would choose if one of that many members were gone: for one
-// partition after the other, the next member that has room. All members must be active.
+// placeWithout returns the owners that the library would choose if the member gone were missing. members is the number of
+// members, all of which must be active. Like the library, it gives each partition in turn to the next member that is below its
+// maximum load.
 func (c *circle) placeWithout(gone int16, members int) (owners [Partitions]int16) {
 	most := int(math.Ceil(Partitions / float64(members-1) * load))
 	owned := make([]int, members)

@@ -23,7 +23,7 @@ type gossip struct {
 	keys *memberlist.Keyring
 }
 
-// gossipDelegate is all that the library calls.
+// gossipDelegate combines the interfaces through which the library calls this package.
 type gossipDelegate interface {
 	memberlist.Delegate
 	memberlist.EventDelegate
@@ -36,12 +36,12 @@ const (
 	probeInterval  = 250 * time.Millisecond
 	gossipInterval = 50 * time.Millisecond
 
-	// retransmits is how many times each member passes a change on (from ten members on twice as often), to members chosen at
-	// random. With the library's 4, one change in a thousand missed a member of a cluster of five, which then learned of it
-	// seconds later.
+	// retransmits is how many times each member passes a change on, to members chosen at random. From ten members on, the library
+	// doubles it. With the library's default of 4, one change in a thousand missed a member in a cluster of five, which then
+	// learned of it seconds later.
 	retransmits = 12
 
-	// deadGossip is for how long members still pass on that one has left.
+	// deadGossip is for how long members keep gossiping about a member that has left or died.
 	deadGossip      = 10 * time.Second
 	announceTimeout = time.Second
 )
@@ -54,7 +54,7 @@ func listenGossip(ip net.IP, port int, log *slog.Logger) (Transport, int, error)
 	c := memberlist.NetTransportConfig{BindAddrs: []string{ip.String()}, BindPort: port, Logger: slog.NewLogLogger(log.Handler(), slog.LevelDebug)}
 	t, err := memberlist.NewNetTransport(&c)
 	for range 9 {
-		if err != nil && port == 0 { // a port that is free for TCP may not be for UDP
+		if err != nil && port == 0 { // A port that is free for TCP may not be free for UDP.
 			t, err = memberlist.NewNetTransport(&c)
 		}
 	}
@@ -98,7 +98,7 @@ func startGossip(config Config, advertise net.IP, port int, transport Transport,
 	c.Name = config.Self.Name
 	c.Label = config.Label
 	c.Keyring = g.keys
-	c.EnableCompression = false // messages are small
+	c.EnableCompression = false // Messages are small.
 	c.Transport = transport
 	c.AdvertiseAddr = advertise.String()
 	c.AdvertisePort = port
@@ -112,15 +112,16 @@ func startGossip(config Config, advertise net.IP, port int, transport Transport,
 	c.PushPullInterval = 5 * time.Second
 	c.GossipToTheDeadTime = deadGossip
 	c.SuspicionMult = max(1, int(config.FailAfter/probeInterval))
-	// A member that is cut off gets no suspicion confirmed, and probes ever more slowly. It must still notice in time.
+	// A member that is cut off gets none of its suspicions confirmed, and would probe ever more slowly. These bounds let it still
+	// notice in time that the others are gone.
 	c.SuspicionMaxTimeoutMult = 1
 	c.AwarenessMaxMultiplier = 3
-	c.DeadNodeReclaimTime = time.Millisecond // a dead member's name is free at once; 0 would mean never
+	c.DeadNodeReclaimTime = time.Millisecond // A dead member's name is free at once. 0 would mean never.
 	c.Delegate, c.Events, c.Conflict, c.Merge, c.Alive = d, d, d, d, d
 	acks := new(udpAcks)
 	c.Ping = acks
 	c.Logger = stdlog.New(libraryLog{config.Log, acks}, "", 0)
-	if config.InStep { // the library's timers count from its start
+	if config.InStep { // The library's timers count from its start.
 		time.Sleep(time.Until(time.Now().Truncate(gossipInterval).Add(gossipInterval)))
 	}
 	var err error
@@ -151,8 +152,8 @@ func (g *gossip) setKeys(keys []Key) error {
 		errs = append(errs, g.keys.AddKey(key))
 	}
 	errs = append(errs, g.keys.UseKey(valid[0]))
-	// Begin with the last one: to remove a key, the library moves those behind it, in the
-	// very slice that it has returned, and that packets are being decrypted with.
+	// Remove the last key first. To remove a key, the library moves the keys behind it, within the very slice that it has
+	// returned and that packets are being decrypted with.
 	for _, old := range slices.Backward(slices.Clone(g.keys.GetKeys())) {
 		if !slices.ContainsFunc(valid, func(key []byte) bool { return bytes.Equal(key, old) }) {
 			errs = append(errs, g.keys.RemoveKey(old))
@@ -161,20 +162,20 @@ func (g *gossip) setKeys(keys []Key) error {
 	return errors.Join(errs...)
 }
 
-// libraryLog receives the log of the library. Most of it is for debugging only, and peers
-// can cause any amount.
+// libraryLog receives the log of the gossip library, and turns a few of its lines into warnings. The rest is only for debugging,
+// because peers can cause any amount of it.
 type libraryLog struct {
 	log  *slog.Logger
 	acks *udpAcks
 }
 
-// emptyLabel is in the library's line about a connection that ends without a word, as port checks of load
-// balancers do. Nodes of any cluster send a label.
+// emptyLabel is in the library's line about a connection that ends without sending anything, as port checks of load balancers do.
+// Nodes of any cluster send a label.
 const emptyLabel = `unacceptable label ""`
 
 const otherSecret = "gossip under another secret, or none, is refused; nodes of one cluster have the same secret"
 
-// warnings are for the operator, by the part of the library's line that causes them.
+// warnings has the warnings for the operator, each with the part of the library's line that causes it.
 var warnings = []struct{ part, warning string }{
 	{"unacceptable label", "gossip of another cluster is refused; nodes of one cluster have the same label"},
 	{"Decrypt packet failed", otherSecret},

@@ -11,7 +11,7 @@ import (
 	"weir/internal/fair"
 )
 
-// Limits on gossip streams.
+// These constants limit gossip streams.
 const (
 	// maxStreams is how many streams peers may have open at once.
 	maxStreams = 64
@@ -52,7 +52,8 @@ func (g *guard) StreamCh() <-chan net.Conn { return g.accepted }
 // DialTimeout implements memberlist.Transport.
 func (g *guard) DialTimeout(address string, timeout time.Duration) (net.Conn, error) {
 	var extra time.Duration
-	if d, ok := g.extra.Load(address); ok && timeout == joinTimeout { // a probe has less, and must stay quick
+	// Only joins get more time. A probe has a shorter timeout, and must stay quick.
+	if d, ok := g.extra.Load(address); ok && timeout == joinTimeout {
 		extra = d.(time.Duration)
 	}
 	c, err := g.Transport.DialTimeout(address, timeout+extra)
@@ -78,8 +79,8 @@ func (g *guard) Shutdown() error {
 	return err
 }
 
-// drain drops what the transport has received. Else the transport would not shut down if the
-// library has never started.
+// drain discards what the transport receives during Shutdown. The transport would otherwise block if the library has never
+// started to read from it.
 func (g *guard) drain() {
 	for {
 		select {

@@ -26,8 +26,8 @@ const (
 	// aliasFor is the time between two attempts to join an alias, which is a further address of known members.
 	aliasFor = 10 * time.Second
 
-	// A join may take joinTimeout to connect, and again for the answer. That time doubles at an address where it runs out. With
-	// more than maxJoinTimeout, TCP would send its SYN so seldom that a split would heal late.
+	// A join may take joinTimeout to connect, and as long again for the answer. At an address where it times out, the time
+	// doubles, up to maxJoinTimeout. With more, TCP would repeat its SYN so seldom that a split would heal late.
 	joinTimeout    = 2 * time.Second
 	maxJoinTimeout = 8 * time.Second
 )
@@ -41,7 +41,7 @@ func (r *Ring) Join(ctx context.Context) error {
 	defer context.AfterFunc(r.ctx, cancel)()
 	began := time.Now()
 	for {
-		clear(r.aliases) // the address of a load balancer may lead to another node now
+		clear(r.aliases) // The address of a load balancer may lead to another node now.
 		complete, err := r.joinMissing(ctx)
 		if ctx.Err() != nil {
 			return ctx.Err()
@@ -57,7 +57,7 @@ func (r *Ring) Join(ctx context.Context) error {
 			return refusal
 		case complete || r.members.anyAlive() || waited >= r.config.JoinTimeout:
 			// An answer is not enough: the seed may be this node itself.
-			r.publish() // the caller must not take itself for the only member
+			r.publish() // The caller must not mistake this node for the only member.
 			r.workers.Go(r.rejoin)
 			return nil
 		}
@@ -77,8 +77,8 @@ func (r *Ring) rejoin() {
 			return
 		case address := <-r.refreshes:
 			r.collectJoins()
-			r.beginJoin(address, maxJoinTimeout) // it answers calls, so there is no reason to give up early
-			if !pause(r.leaving, joinPause) {    // so that many doubts cause few attempts
+			r.beginJoin(address, maxJoinTimeout) // The member answers calls, so there is no reason to give up early.
+			if !pause(r.leaving, joinPause) {    // The pause lets many calls of Refresh cause few attempts.
 				return
 			}
 		case <-time.After(rejoinLeast + rand.N(rejoinMost-rejoinLeast)):
@@ -92,8 +92,8 @@ func (r *Ring) rejoin() {
 	}
 }
 
-// refreshJoining has this node exchange its state with one of the members that seem to be joining. If many start together, the
-// news that one is active can miss a node, and the library would repair that only after 5 to 10 seconds.
+// refreshJoining has this node exchange its state with one of the members that seem to be joining. If many nodes start together,
+// the news that a member is active can miss a node, and the library would repair that only after 5 to 10 seconds.
 func (r *Ring) refreshJoining() {
 	joining := slices.DeleteFunc(r.members.all(), func(m Member) bool { return m.State != Joining })
 	if len(joining) > 0 {
@@ -101,14 +101,13 @@ func (r *Ring) refreshJoining() {
 	}
 }
 
-// joinMissing tries once to join all seeds and members that this node does not see. It
-// returns true if there are none. It does not wait for an address that has timed out before, but
-// reports the last result there.
+// joinMissing tries once to join all seeds and failed members at whose addresses this node sees no living member. complete is
+// true if there were none. joinMissing does not wait for an address that has timed out before, but reports the last result there.
 func (r *Ring) joinMissing(ctx context.Context) (complete bool, err error) {
 	r.resolveSeeds(ctx)
 	r.collectJoins()
 	needed, spare, failures := r.missing()
-	complete = len(needed)+len(failures) == 0 // a name that does not resolve now may do so later
+	complete = len(needed)+len(failures) == 0 // A name that does not resolve now may do so later.
 	addresses := slices.Concat(needed, spare)
 	maps.DeleteFunc(r.joins, func(address string, a *attempt) bool { return !a.running() && !slices.Contains(addresses, address) })
 	if ctx.Err() != nil {
@@ -139,8 +138,8 @@ func (r *Ring) joinMissing(ctx context.Context) (complete bool, err error) {
 	return complete, errors.Join(errs...)
 }
 
-// beginJoin begins to join an address, and reports false if that is under way already. first is the timeout of the
-// first attempt there.
+// beginJoin begins to join an address in the background, and returns false if a join is under way there already. first is the
+// timeout of the first attempt at that address.
 func (r *Ring) beginJoin(address string, first time.Duration) bool {
 	a := r.joins[address]
 	if a == nil {
@@ -218,8 +217,8 @@ func (r *Ring) missing() (needed, spare []string, failures []*JoinError) {
 	return needed, spare, failures
 }
 
-// checkWayBack returns an error if a node at the address could not reach this one. They would join, declare each
-// other dead, and join again, while both decide all partitions.
+// checkWayBack returns an error if this node advertises a loopback address, which a node at the given address could not reach.
+// The two would join, declare each other dead, and join again, while both decide all partitions.
 func (r *Ring) checkWayBack(address string) error {
 	self := ipOf(r.Self().Gossip)
 	if !self.IsLoopback() || !hosts.Remote(ipOf(address)) {
@@ -249,9 +248,9 @@ func (r *Ring) checkPeers() error {
 	return nil
 }
 
-// refusedBy returns the latest refusal, if it has caused the failure of an attempt to join:
-// this node refuses strangers for the same reasons. The library returns only the text of the
-// error.
+// refusedBy returns this node's latest refusal if that has caused the failure of an attempt to join, and otherwise nil. The
+// latest refusal may also concern an unrelated node that has contacted this one. The library returns only the text of the error,
+// so refusedBy compares texts.
 func (r *Ring) refusedBy(failure error) error {
 	refusal := r.refusal.Load()
 	if refusal == nil || failure == nil || !strings.Contains(failure.Error(), (*refusal).Error()) {
@@ -260,7 +259,7 @@ func (r *Ring) refusedBy(failure error) error {
 	return *refusal
 }
 
-// pause waits, and reports whether ctx has not ended.
+// pause waits for d, and returns false if ctx ends first.
 func pause(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():

@@ -12,12 +12,11 @@ import (
 // rememberFor is how long a dead member is listed, and its address tried.
 const rememberFor = time.Hour
 
-// maxMembers limits what a peer can make a node remember: members, and runs that have left. A View
-// has room for 32,767.
+// maxMembers limits what a peer can make a node remember: members, and runs that have left. A View can hold 32,767 members.
 const maxMembers = 1024
 
-// memberTable is the list of the other members that gossip has reported, from which each [View] is made. Gossip calls its methods
-// while it holds its own lock, so they only copy.
+// memberTable has the other members that gossip has reported. Each [View] is made from it. The library calls its methods while it
+// holds its own lock, so they must not wait.
 type memberTable struct {
 	// mu protects all fields except alone and changed.
 	mu sync.Mutex
@@ -59,8 +58,8 @@ func newMemberTable() *memberTable {
 	}
 }
 
-// alive adds or updates a living member. If there are too many, it forgets the member that failed
-// first, or else ignores the new one.
+// alive adds or updates a living member. If the table is full, it forgets the member that failed first. If none has failed, it
+// ignores the new member.
 func (t *memberTable) alive(m Member) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -71,7 +70,7 @@ func (t *memberTable) alive(m Member) {
 		delete(t.members, removeOldest(t.failed))
 	}
 	if m.State != Leaving {
-		delete(t.unfinished, m.Name) // it has started again
+		delete(t.unfinished, m.Name) // The member has started again.
 	}
 	t.members[m.Name] = m
 	delete(t.failed, m.Name)
@@ -79,9 +78,9 @@ func (t *memberTable) alive(m Member) {
 	t.update()
 }
 
-// hasLeft reports whether this run of the member has left for good. A node that was cut off
-// meanwhile may still take it for alive. For the first deadGossip gossip itself knows better,
-// and a member that was taken for dead too early may contradict.
+// hasLeft reports whether this run of the member has left for good, although a node that was cut off may still gossip that it is
+// alive. It returns false during the first deadGossip: the library itself still knows of the departure then, and a member that
+// was declared dead too early may refute that.
 func (t *memberTable) hasLeft(m Member, now time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -113,8 +112,8 @@ func (t *memberTable) gone(name string, now time.Time) {
 	t.update()
 }
 
-// forgetTime is how long gossip cannot bring a forgotten run back. A member that was paused may
-// still take it for alive, but notices its death within seconds.
+// forgetTime is how long gossip cannot bring a forgotten run back. A member that was paused may still believe that the run is
+// alive, but notices its death within seconds.
 const forgetTime = time.Minute
 
 // forget removes a failed member for good, and reports whether there was one with the name.
@@ -163,8 +162,8 @@ func (t *memberTable) all() []Member {
 	return slices.Collect(maps.Values(t.members))
 }
 
-// lastDeath returns when the last of the failed members died. It is zero if there is none, or if no member lives
-// that could have reported it.
+// lastDeath returns when the last of the failed members died. It returns zero if there is none, or if no member lives that could
+// have reported the death.
 func (t *memberTable) lastDeath() (last time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -189,7 +188,8 @@ func (t *memberTable) anyAlive() bool {
 // hasLiving is anyAlive for callers that hold the lock.
 func (t *memberTable) hasLiving() bool { return len(t.members) > len(t.failed) }
 
-// setMissing records why the seeds and members that this node does not see could not be joined.
+// setMissing stores why the seeds and members that this node does not see could not be joined. An address that has failed before
+// keeps its Since.
 func (t *memberTable) setMissing(missing []*JoinError, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -209,14 +209,14 @@ func (t *memberTable) joinErrors() []*JoinError {
 	defer t.mu.Unlock()
 	errs := slices.Clone(t.missing)
 	for _, m := range t.members {
-		if m.State != Failed { // it has arrived since the last attempt
+		if m.State != Failed { // The member has arrived since the last attempt.
 			errs = slices.DeleteFunc(errs, func(e *JoinError) bool { return e.Address == m.Gossip })
 		}
 	}
 	for name := range t.failed {
 		address := t.members[name].Gossip
 		if !slices.ContainsFunc(errs, func(e *JoinError) bool { return e.Address == address }) {
-			errs = append(errs, &JoinError{address, errNoAnswer, t.failed[name]}) // it has just died
+			errs = append(errs, &JoinError{address, errNoAnswer, t.failed[name]}) // It has died since the last attempt.
 		}
 	}
 	slices.SortFunc(errs, func(a, b *JoinError) int { return strings.Compare(a.Address, b.Address) })

@@ -34,14 +34,14 @@ func encodeMetadata(m Member, protocol uint32) ([]byte, error) {
 	return b, nil
 }
 
-// decodeMetadata returns the member without its name and gossip address. If its protocol is not
-// the wanted one, it returns only that.
+// decodeMetadata returns the member without its name and gossip address. If the member's protocol is not the wanted one, it
+// returns only that protocol.
 func decodeMetadata(b []byte, wanted uint32) (m Member, protocol uint32, err error) {
 	if len(b) < fixedMetadata || len(b) > maxMetadata || b[0] != metadataVersion {
 		return Member{}, 0, errMetadata
 	}
 	protocol = binary.BigEndian.Uint32(b[1:])
-	if protocol == 1 { // sent by nodes of protocol 4
+	if protocol == 1 { // Nodes of protocol 4 announce 1.
 		protocol = 4
 	}
 	if protocol != wanted {

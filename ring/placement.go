@@ -28,8 +28,8 @@ type placed string
 
 func (p placed) String() string { return string(p) }
 
-// hasher places partitions and members. Its key is public, because the owner of a partition is
-// no secret. Only the partition of a caller's bucket is.
+// hasher places partitions and members on the ring. Its key is public, because the owner of a partition is no secret. Only the
+// partition of a caller's count is.
 type hasher struct{}
 
 func (hasher) Sum64(b []byte) uint64 { return siphash.Hash(0x77656972, 1, b) }
@@ -44,7 +44,7 @@ type placement struct{ owners, successors [Partitions]int16 }
 // place returns the placement for the members. Only active members get partitions.
 func place(members []Member) (owners, successors [Partitions]int16) {
 	var names []string
-	var indexes []int16 // of the names in members
+	var indexes []int16 // indexes has the index in members of each name.
 	for i, m := range members {
 		if m.State == Active {
 			names = append(names, m.Name)
@@ -64,8 +64,8 @@ func place(members []Member) (owners, successors [Partitions]int16) {
 	return owners, successors
 }
 
-// recentPlacements spares most views the work of placing, which takes some milliseconds for 20 members. Most
-// news of gossip, such as a member's new policy, leaves the active names as they were.
+// recentPlacements caches placements, which take some milliseconds to compute for 20 members. Most news of gossip, such as a
+// member's new policy, leaves the active names unchanged.
 var recentPlacements = placementCache{byNames: map[string]*placement{}}
 
 type placementCache struct {
@@ -114,8 +114,8 @@ func newPlacement(names []string) *placement {
 	if len(active) == 0 {
 		return result
 	}
-	// The library panics if there is no room for a partition. That is impossible here: all
-	// members together have room for at least load times the number of partitions.
+	// The library panics if no member can take a partition. That is impossible here: all members together can take at least load
+	// times the number of partitions.
 	c := consistent.New(active, consistent.Config{
 		Hasher:            hasher{},
 		PartitionCount:    Partitions,

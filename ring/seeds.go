@@ -24,8 +24,8 @@ const (
 	// keepAddresses is how long a seed keeps its addresses while look-ups fail, as in RFC 8767.
 	keepAddresses = 24 * time.Hour
 
-	// resolverTimeout is the least time after which a resolver gives up a search domain. It then also says "not found", so only
-	// a faster answer shows that a name is gone.
+	// resolverTimeout is the least time after which a resolver gives up on a search domain. It then also answers "not found", so
+	// only a faster answer shows that a name is gone.
 	resolverTimeout = time.Second
 )
 
@@ -61,14 +61,14 @@ func newSeeds(list []string) []*seed {
 	var seeds []*seed
 	for _, text := range list {
 		s := &seed{lookup: attempt{timeout: lookupTimeout, most: hosts.LookupTimeout, err: errLateLookup}}
-		s.host, s.port, _ = net.SplitHostPort(strings.TrimPrefix(text, dnsPrefix)) // CheckSeeds has accepted it
+		s.host, s.port, _ = net.SplitHostPort(strings.TrimPrefix(text, dnsPrefix)) // CheckSeeds has accepted the text.
 		seeds = append(seeds, s)
 	}
 	return seeds
 }
 
-// resolveSeeds looks up all seeds that are not being looked up. It waits only for those without addresses, and only
-// for lookupWait. A later call takes the other results, so DNS never holds up the search for known addresses.
+// resolveSeeds starts a look-up for each seed that has none under way. It waits only for seeds without addresses, and only for
+// lookupWait. A later call collects the other results, so DNS never holds up the joins at known addresses.
 func (r *Ring) resolveSeeds(ctx context.Context) {
 	var awaited []*seed
 	for _, s := range r.seeds {
@@ -114,7 +114,7 @@ func (r *Ring) noteLookup(s *seed) {
 		return
 	}
 	if r.leaving.Err() != nil {
-		return // this node has ended the look-up
+		return // This node has ended the look-up itself.
 	}
 	gone := isNotFound(err) && s.took < resolverTimeout
 	if gone || time.Since(s.at) >= keepAddresses {
@@ -123,8 +123,8 @@ func (r *Ring) noteLookup(s *seed) {
 	r.config.Log.Warn("the name of a seed does not resolve; check --join and DNS", "seed", s.host, "error", err, "known_addresses", len(s.ips))
 }
 
-// addresses returns the addresses of the seed, ip:port. If it has some in the IP version of this node, those in the other
-// version are spare: the same nodes may have them, and need not listen there.
+// addresses returns the addresses of the seed, as ip:port. self is this node's address. If the seed has addresses in the IP
+// version of self, its other addresses are spare: they may belong to the same nodes, which need not listen there.
 func (s *seed) addresses(self string) (needed, spare []string) {
 	for _, ip := range s.ips {
 		address := net.JoinHostPort(ip, s.port)
@@ -173,9 +173,10 @@ func (c *Config) lookup(ctx context.Context, host string, timeout time.Duration)
 	return ips, err
 }
 
-// lookUpStrictly repeats a look-up that has ended with "not found", which the system's resolver also says if the right
-// search domain has failed. It is no first choice, because it fails with any search domain. It asks for one IP version
-// at a time, because an empty answer for one would hide a failure of the other.
+// lookUpStrictly repeats a look-up that has ended with "not found". The system's resolver also gives that answer if the right
+// search domain has failed, whereas the strict one reports the failure. The strict look-up is not the default, because it fails
+// if any search domain does. It asks for one IP version at a time, because an empty answer for one version would hide a failure
+// of the other.
 func lookUpStrictly(ctx context.Context, host string, timeout time.Duration) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

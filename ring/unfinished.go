@@ -1,7 +1,7 @@
 package ring
 
-// A member that was leaving vanishes from the View when it ends. If it could not hand everything over, it must stay there
-// as failed. Its metadata has no state for that, so it says it in a message.
+// A member that was leaving vanishes from the View when it ends. If it could not hand everything over, it must stay in the View
+// as failed. The metadata has no state for that, so the member announces it in a message.
 
 import (
 	"fmt"
@@ -21,7 +21,7 @@ func (r *Ring) announceUnfinished() {
 	for range unfinishedRepeats {
 		for _, m := range r.members.all() {
 			to := memberlist.Address{Addr: m.Gossip, Name: m.Name}
-			_ = r.gossip.SendToAddress(to, message) // this node could do nothing about an error
+			_ = r.gossip.SendToAddress(to, message) // This node could do nothing about an error.
 		}
 		time.Sleep(gossipInterval)
 	}

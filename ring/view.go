@@ -24,7 +24,7 @@ func (s State) String() string { return [...]string{"joining", "active", "leavin
 // Member describes one node.
 type Member struct {
 	Name string
-	// Boot is a random number that tells the runs of a node apart. Each start chooses another one.
+	// Boot is a random number that distinguishes the runs of a node. Each start chooses another one.
 	Boot  uint64
 	State State
 	// Gossip, RPC, HTTP and Admin are the host:port of each listener, as others reach it.
@@ -79,7 +79,8 @@ func digest(members []Member) uint64 {
 			active = append(active, m.Name...)
 			active = binary.BigEndian.AppendUint64(active, m.Boot)
 			if m.Zone != "" {
-				active = binary.AppendUvarint(append(active, 0), uint64(len(m.Zone))) // no name has the length 0
+				// The 0 separates a zone from the next member, because no name has the length 0.
+				active = binary.AppendUvarint(append(active, 0), uint64(len(m.Zone)))
 				active = append(active, m.Zone...)
 			}
 		}
@@ -117,7 +118,7 @@ func (v *View) WithOtherPolicy(name string) (others []Member) {
 // Digest identifies the placement: nodes with the same digest agree on all owners and replicas.
 func (v *View) Digest() uint64 { return v.digest }
 
-// Members returns all members, by name. The caller must not change them.
+// Members returns all members, sorted by name. The caller must not change them.
 func (v *View) Members() []Member { return v.members }
 
 // Member returns the member with the name.

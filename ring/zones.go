@@ -32,12 +32,11 @@ func (v *View) WithZones(zoneOf func(Member) string) *View {
 	return zoned
 }
 
-// placeReplicas makes each partition's successor its replica, unless that is in the owner's zone. Then
-// the replica is the next member on the hash ring outside the zone, if there is one. That member
-// usually owns the partition once the zone has failed, so the partition need not move again.
+// placeReplicas makes each partition's successor its replica, unless the successor is in the owner's zone. Then the replica is
+// the next member on the hash ring outside that zone, if there is one. That member usually owns the partition once the zone has
+// failed, so the partition need not move again.
 //
-// A member without a zone shares it with no other. So it keeps its replicas where releases without
-// zones expect them.
+// A member without a zone shares a zone with no other member. So its replicas stay where releases without zones expect them.
 func (v *View) placeReplicas() {
 	v.replicas = v.successors
 	var ring *circle

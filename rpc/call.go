@@ -41,11 +41,11 @@ func DecideAll(ctx context.Context, within time.Duration, calls []Call) {
 	}
 }
 
-// begin returns a call, which it has sent if there is a connection. await and recycle must follow.
+// begin returns a call for the exchange, which it has sent if there is a connection. The caller must then call await and recycle.
 func (c *Client) begin(ctx context.Context, x exchange) *call {
 	call := c.calls.Get().(*call)
 	call.exchange = x
-	if x.request != nil && !x.request.fits() { // the peer would end the connection, and with it other calls
+	if x.request != nil && !x.request.fits() { // The peer would end the connection, and with it other calls.
 		call.refusal = c.error(CodeInvalid, "the request has too many checks", nil)
 	} else if l := c.live.Load(); l != nil && ctx.Err() == nil {
 		l.start(call)
@@ -53,7 +53,7 @@ func (c *Client) begin(ctx context.Context, x exchange) *call {
 	return call
 }
 
-// await returns the call's error once nothing else refers to the call.
+// await waits for the call, counts it in Stats, and returns its error. Afterwards no link refers to the call any more.
 func (c *Client) await(ctx context.Context, call *call, within *timeout) error {
 	err := c.outcome(ctx, call, within)
 	c.cfg.Stats.call(err)
@@ -63,9 +63,11 @@ func (c *Client) await(ctx context.Context, call *call, within *timeout) error {
 	return nil
 }
 
+// outcome connects and sends the call if begin has not, and waits for its reply. If the time runs out while the link is already
+// completing the call, it waits for that.
 func (c *Client) outcome(ctx context.Context, call *call, within *timeout) *Error {
-	// A link may end just before the call starts. connect does not return it again, and a peer that
-	// ends one after the other without a reply makes it return an error.
+	// A link may end just before the call starts, so try again. The loop ends: connect never returns the same link twice, and
+	// returns an error once a link has ended without any reply.
 	for call.link == nil {
 		if call.refusal != nil {
 			return call.refusal
@@ -97,7 +99,7 @@ func (c *Client) wait(ctx context.Context, within *timeout, done <-chan struct{}
 			return false
 		}
 		waited := within.total
-		if l := c.live.Load(); l != nil && within.pauses == 0 { // after a pause, replies may wait to be read
+		if l := c.live.Load(); l != nil && within.pauses == 0 { // After a pause of this node, replies may be waiting to be read.
 			waited = max(waited, l.silence())
 		}
 		more := c.cfg.Patience(c.peer, waited)
@@ -109,6 +111,7 @@ func (c *Client) wait(ctx context.Context, within *timeout, done <-chan struct{}
 	return true
 }
 
+// recycle clears a call that has ended, and returns it to the pool.
 func (c *Client) recycle(old *call) {
 	old.timeout.timer.Stop()
 	*old = call{done: old.done, timeout: old.timeout}

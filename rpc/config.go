@@ -40,12 +40,12 @@ type Config struct {
 	// Replies wait for it, so it must return soon.
 	Behind func(peer string, by time.Duration)
 
-	// Heard is called for each handshake and each reply of a peer, even if its call has ended. It must return soon.
+	// Heard is called for each handshake and each reply of a peer, even if the reply's call has ended. It must return soon.
 	Heard func(peer Node)
 
-	// Patience returns how much longer to wait for a peer when the timeout of a call is over. It
-	// is called again until it returns 0 or less. waited is how long the call has waited, or its
-	// connection if that has owed a reply for longer. By default, a call ends with its timeout.
+	// Patience returns how much longer to wait for a peer when the timeout of a call is over. It is called again until it returns
+	// 0 or less. waited is how long the call has waited, or how long its connection has owed any reply if that is longer. If
+	// Patience is nil, a call ends with its timeout.
 	Patience func(peer Node, waited time.Duration) time.Duration
 
 	// Keys are the keys of the cluster's secret. Keys is nil if the cluster has no secret.
@@ -61,10 +61,9 @@ type Config struct {
 	// QueryTimeout limits each query. The default is DefaultTimeout.
 	QueryTimeout time.Duration
 
-	// Log receives what goes wrong at the server: a fixed few messages, with the
-	// address of the peer as "peer", and its name as "node" if it is known. Strangers can
-	// cause any number of them, so the handler should drop repetitions. The default
-	// discards them.
+	// Log receives what goes wrong at the server: a few fixed messages, with the address of the peer as "peer", and its name as
+	// "node" if that is known. Unauthenticated clients can cause any number of them, so the handler should drop repetitions. The
+	// default discards them.
 	Log *slog.Logger
 
 	// Stats may be shared by any number of clients and servers.

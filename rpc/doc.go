@@ -28,13 +28,14 @@
 //	                or, with a penalty, [check, fingerprint of the penalty, 1 attempt, time left of a period, [duration, ...]]
 //	                or that with [..., hash of the bucket's name]
 //	group           [1 not holder + 2 degraded, holder, [result, ...]]
-//	result          [1 allowed + 2 never + 4 no room + 8 shadow + 16 negative + 32 stored + 64 queued, remaining, retry after, reset after]
+//	result          [1 allowed + 2 never + 4 no capacity + 8 shadow + 16 negative + 32 stored + 64 queued,
+//	                 remaining, retry after, reset after]
 //	message         [kind, flags, partition, epoch, number, name, boot, [fingerprint, word, ...]]
 //	                or with [..., stamp]
 //	stamp           [lineage, revised, number]
 //	                or with [..., clock, size, offset, chunk]
 //
-// The checks of kinds that keep a count are bills, and all others are not. The flag "unusual" reverses that.
+// The checks of kinds that keep a count are billed, and all others are not. The flag "unusual" reverses that.
 //
 // Times are nanoseconds. Every length is compared with the bytes that are left before
 // memory is allocated, so a frame costs memory only in proportion to its size.
@@ -43,9 +44,9 @@
 //
 // The first call of a [Client] connects. First both nodes prove, the server before the
 // client, that they know a key of the cluster's secret: with an HMAC over a random number
-// of each. Only then do they send their names. This keeps strangers out, but only TLS protects
-// against an attacker in the network between. Nodes with different protocols or secrets refuse
-// each other, and both log the reason.
+// of each. Only then do they send their names. This keeps unauthenticated clients out, but only TLS
+// protects against an attacker in the network between. Nodes with different protocols or secrets
+// refuse each other, and both log the reason.
 //
 // The server answers requests in order, except those that have to wait for something. After
 // a frame that makes no sense, a failed read or write, or a silence of 2 s while calls time

@@ -77,7 +77,7 @@ func (r *frameReader) next(limit int, by time.Time) ([]byte, error) {
 	}
 }
 
-// fill reads at least one byte.
+// fill reads at least one more byte of a frame that needs need bytes in all. by is the deadline, or zero.
 func (r *frameReader) fill(need int, by time.Time) error {
 	if !by.Equal(r.armed) {
 		if err := r.nc.SetReadDeadline(by); err != nil {
@@ -95,7 +95,7 @@ func (r *frameReader) fill(need int, by time.Time) error {
 	r.end += n
 	switch {
 	case n > 0:
-		return nil // if there was an error too, the next read returns it
+		return nil // If there was an error too, the next read returns it.
 	case r.stopped.Load():
 		return errStopped
 	case err == io.EOF && r.end > r.start:
@@ -104,8 +104,8 @@ func (r *frameReader) fill(need int, by time.Time) error {
 	return err
 }
 
-// makeRoom makes room behind the unread bytes. The buffer grows with the bytes that have
-// arrived, not with the length that a frame announces.
+// makeRoom makes space behind the unread bytes. The buffer grows with the bytes that have arrived, not with the length that a
+// frame announces.
 func (r *frameReader) makeRoom(need int) {
 	if r.start > 0 && r.start+need > len(r.buf) {
 		r.end = copy(r.buf, r.buf[r.start:r.end])

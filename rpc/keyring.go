@@ -10,8 +10,8 @@ import (
 // Key is a key of the secret that the nodes of a cluster share.
 type Key [32]byte
 
-// Keyring holds the keys by which nodes recognize each other. Keys can be exchanged
-// while nodes run: open connections stay open.
+// Keyring holds the keys by which nodes recognize each other. Keys can be rotated while nodes run, and open connections stay
+// open.
 type Keyring struct{ keys atomic.Pointer[[]Key] }
 
 // NewKeyring returns a keyring with the keys, see [Keyring.Set].

@@ -6,13 +6,12 @@ import (
 	"time"
 )
 
-// halfWindow is how long one of the two windows of offsets collects, in ns.
+// halfWindow is how long each of the two windows of offsets collects samples, in nanoseconds.
 const halfWindow = int64(30 * time.Second)
 
-// offsets estimates by how much the peer's clock is ahead of this node's. Each exchange
-// limits the offset from both sides, whatever delays the two ways had, and the exchange with the
-// shortest round trip counts. Clocks drift, so two windows take turns and an exchange is
-// forgotten 30 s to 90 s after it; but while there are no exchanges, the last estimate stays.
+// offsets tracks by how much the peer's clock is ahead of this node's. Each exchange bounds the offset from both sides, however
+// the delay was divided between the two ways. The exchange with the shortest round trip counts. Clocks drift, so two windows take
+// turns, and an exchange is forgotten after 30 s to 90 s. While there are no exchanges, the last result stays.
 //
 // If the limits of two exchanges do not overlap, the offset has changed between them, and
 // only the later one counts. This happens when a virtual machine is paused, because its
@@ -40,9 +39,8 @@ func (s sample) limits() (least, greatest int64) {
 	return s.offset - (s.rtt - s.rtt/2), s.offset + s.rtt/2
 }
 
-// behind returns the least time by which the own clock has fallen behind the peer's since
-// an earlier sample. It is negative if the peer's clock has fallen behind, and 0 if the
-// offset may be unchanged.
+// behind returns the least time by which this node's clock has fallen behind the peer's since an earlier sample. It is negative
+// if the peer's clock has fallen behind, and 0 if the offset may be unchanged.
 func (s sample) behind(before sample) int64 {
 	least, greatest := s.limits()
 	leastBefore, greatestBefore := before.limits()
@@ -57,12 +55,11 @@ func (s sample) behind(before sample) int64 {
 	return 0
 }
 
-// shift returns the time to add to an instant on the own clock, so that it is no earlier on
-// the peer's.
+// shift returns the time to add to an instant on this node's clock, so that it is no earlier on the peer's.
 func (s sample) shift() int64 { return shiftWithin(s.limits()) }
 
-// shiftWithin returns the greatest offset within the limits, in whole microseconds. If the
-// clocks may agree it returns 0, so that instants stay the same between clocks that do.
+// shiftWithin returns the greatest offset within the limits, rounded up to whole microseconds. If the limits allow an offset of
+// 0, it returns 0, so that instants stay unchanged between clocks that agree.
 func shiftWithin(least, greatest int64) int64 {
 	if least <= 0 && greatest >= 0 {
 		return 0
@@ -75,19 +72,18 @@ func shiftWithin(least, greatest int64) int64 {
 	return up
 }
 
-// add adds an exchange: the own clock at sending and at receiving, and the peer's clock in
-// between. It returns the least time by which the own clock has fallen behind the peer's
-// since earlier exchanges.
+// add adds an exchange: this node's clock at sending and at receiving, and the peer's clock in between. It returns the least time
+// by which this node's clock has fallen behind the peer's since earlier exchanges.
 func (o *offsets) add(sent, received, peer int64) (behind time.Duration) {
 	rtt := received - sent
 	if rtt < 0 {
-		return 0 // the own clock was set back
+		return 0 // This node's clock was set back.
 	}
 	s := sample{offset: peer - (sent + rtt/2), rtt: rtt, ok: true}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	age := received - o.begun
-	if !o.now.ok || age < 0 || age >= 2*halfWindow { // no sample, or one so old that drift explains any difference
+	if !o.now.ok || age < 0 || age >= 2*halfWindow { // There is no sample, or drift could explain any difference to it.
 		o.past, o.now, o.begun = sample{}, s, received
 		return 0
 	}

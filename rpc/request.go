@@ -11,8 +11,8 @@ import (
 	"weir/leaky"
 )
 
-// Limits of requests. The longest reply takes less than 800 kB, so every request within
-// these limits and its reply fit a frame.
+// These constants limit requests. The longest reply takes less than 800 kB, so every request within the limits fits into a frame,
+// and so does its reply.
 const (
 	// MaxChecks is the most checks in all groups of a request together.
 	MaxChecks = 8192
@@ -40,8 +40,8 @@ var (
 // DecideRequest asks a node to decide groups of checks. It may be empty, to measure the
 // connection and the clocks.
 type DecideRequest struct {
-	// Hop is 0 if the receiver may answer with the name of the holder. From 1 on, it passes the
-	// groups of other holders on itself, and adds 1.
+	// Hop is 0 if the receiver may answer with the name of the holder. From 1 on, the receiver itself passes on the groups that
+	// it does not hold, with Hop raised by 1.
 	Hop    uint8
 	Action leaky.Action
 	// Failed is the node whose failure has made the sender ask this one, or the zero Node.
@@ -91,7 +91,7 @@ func (r *DecideReply) Add() *GroupResult {
 	return g
 }
 
-// reset empties the reply but keeps its memory, unless that is much.
+// reset empties the reply. It keeps the memory, unless that is large.
 func (r *DecideReply) reset() {
 	const keep = 32
 	for i := range r.Groups {
@@ -113,7 +113,7 @@ func (r *DecideReply) omitStored() {
 	}
 }
 
-// answers returns why the reply cannot be that of the request, or nil.
+// answers returns an error if the reply's groups and results do not match the request.
 func (r *DecideReply) answers(req *DecideRequest) error {
 	if len(r.Groups) != len(req.Groups) {
 		return fmt.Errorf("results of %d groups, not %d", len(r.Groups), len(req.Groups))
@@ -152,7 +152,7 @@ func (e *encoder) request(id uint64, req *DecideRequest) {
 	e.end()
 }
 
-// job is a request that a server answers, with memory that the next one uses again.
+// job is a request that a server answers, with its reply. The next request reuses the memory.
 type job struct {
 	request DecideRequest
 	// checks has the checks of all groups. The groups of request are slices of it.

@@ -13,8 +13,11 @@ const MaxChunk = 64 << 10
 // maxStampHead is the most bytes of a stamp without its chunk. The length of a chunk of exactly MaxChunk takes two more.
 const maxStampHead = 50
 
-// Stamp says which state of a partition a message is about, and may carry a piece of its encoded lineage. The replies to a
-// survey of package holder use Lineage, Number and Clock for other values.
+// Stamp says which state of a partition a message is about, and may carry a piece of its encoded lineage.
+//
+// Package holder also uses stamps for other values. An offer has the age of its copy in Revised. The reply to a survey may report
+// a lost member: Lineage is then 1, Clock is the time of the loss, and Number is how long the lost counts would last. Such a
+// reply uses a stamp because Clock arrives converted to the receiver's clock.
 type Stamp struct {
 	// Lineage is the ID of the partition's lineage. It is 0 if the message has no stamp.
 	Lineage uint64
@@ -43,7 +46,7 @@ func (s *Stamp) size() int {
 	return maxStampHead + len(s.Chunk)
 }
 
-// Elements of a stamp, without and with an encoding.
+// These are the numbers of elements in a stamp, without and with the fields from Clock on.
 const (
 	shortStamp = 3
 	longStamp  = 7

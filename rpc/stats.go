@@ -9,7 +9,7 @@ type Stats struct {
 	Broken    atomic.Uint64 // Broken counts the connections of clients that have ended other than by Close or Abort.
 
 	MessagesSent     atomic.Uint64 // MessagesSent counts the messages that were queued for writing.
-	MessagesDropped  atomic.Uint64 // MessagesDropped counts the messages for which there was no room, no connection, or no peer.
+	MessagesDropped  atomic.Uint64 // MessagesDropped counts the messages that found a full queue, no connection, or no peer.
 	MessagesReceived atomic.Uint64 // MessagesReceived counts the messages that were passed to the handler.
 
 	// errors counts the failed calls, by their Code.

@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	timeoutParts = 4
+	timeoutParts = 4 // timeoutParts is the number of parts in which a timeout passes.
 	// maxPauses is how many pauses one timeout leaves uncounted. Further ones count, so that every call ends.
 	maxPauses = 16
 )
@@ -54,14 +54,13 @@ func (t *timeout) extend(d time.Duration) {
 	t.timer.Reset(t.left)
 }
 
-// wait reports whether done receives before the time is over or ctx ends. If the deadline of ctx has
-// passed during a pause, the answer is late anyway, and wait allows one more part. Several calls may wait
-// in turn.
+// wait reports whether done receives before the time is over or ctx ends. If the deadline of ctx has passed during a pause, the
+// answer is late anyway, so wait allows one more part for reading it. Several calls may wait on one timeout in turn.
 func (t *timeout) wait(ctx context.Context, done <-chan struct{}) bool {
 	for !t.over {
 		ended := ctx.Done()
 		if t.resumed {
-			ended = nil // the timer of its deadline may fire a moment later
+			ended = nil // Ignore ctx in this part, because the timer of its deadline may fire only now.
 		}
 		select {
 		case <-done:
@@ -84,7 +83,7 @@ func (t *timeout) wait(ctx context.Context, done <-chan struct{}) bool {
 	return false
 }
 
-// paused reports whether this process stood still in the last part.
+// paused reports whether this process stood still in the last part, and that part should not count.
 func (t *timeout) paused() bool {
 	before := t.awake
 	t.awake = t.clock()

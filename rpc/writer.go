@@ -15,8 +15,8 @@ var (
 	errEnded     = errors.New("writer has ended")
 )
 
-// writer writes queued frames, as many as there are at once. It needs no timer: frames gather
-// while the write before is in progress.
+// writer writes all queued frames with one system call. It needs no timer for batching, because frames gather while the previous
+// write is in progress.
 type writer struct {
 	nc net.Conn
 
@@ -44,9 +44,8 @@ func newWriter(nc net.Conn) *writer {
 	return w
 }
 
-// put appends a frame to the queue with build. If the queue has most bytes or more, put waits
-// for room, or returns errQueueFull if it must not wait. It returns errEnded after run has
-// returned. The caller must then call flush.
+// put calls build to append a frame to the queue. The caller must then call flush. If the queue has most bytes or more, put waits
+// until it is shorter, or returns errQueueFull if wait is false. It returns errEnded after run has returned.
 func (w *writer) put(wait bool, most int, build func(*encoder)) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -63,8 +62,8 @@ func (w *writer) put(wait bool, most int, build func(*encoder)) error {
 	return nil
 }
 
-// flush has the queue written, and never waits for the peer. Unless more frames are likely to follow, it
-// tries to write them itself, because waking run takes longer than that.
+// flush has the queue written, and never waits for the peer. more is true if further frames are likely to follow. Otherwise flush
+// tries to write the queue itself, because waking run takes longer than that.
 func (w *writer) flush(more bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -111,8 +110,7 @@ func (w *writer) await() bool {
 	return w.writing
 }
 
-// take returns the queue, which uses the spare memory from now on, and sets the deadline for
-// writing it.
+// take removes and returns the queued bytes, and sets the deadline for writing them. The queue uses the spare memory from now on.
 func (w *writer) take(spare []byte) []byte {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -123,7 +121,7 @@ func (w *writer) take(spare []byte) []byte {
 	if !w.by.IsZero() && w.by.Before(by) {
 		by = w.by
 	}
-	_ = w.nc.SetWriteDeadline(by) // if this fails, so does the write
+	_ = w.nc.SetWriteDeadline(by) // If this fails, so does the write.
 	return batch
 }
 

@@ -11,8 +11,8 @@ type Trailer struct {
 	Saved Clock  // Saved is when the snapshot was saved, even if it has no trailer.
 }
 
-// An entry with a negative word has a piece of the trailer instead. The first byte of the word is 128 plus
-// the size of the piece, and all other bytes are the piece.
+// The trailer is stored in entries with a negative word, which no count has. The first byte of the word, at the offset markAt, is
+// trailerMark plus the size of the piece. All other bytes of the entry are the piece.
 const (
 	markAt      = 12
 	trailerMark = 0x80
@@ -36,7 +36,7 @@ func writeTrailer(w io.Writer, chunks iter.Seq[[]byte]) error {
 	return nil
 }
 
-// add adds the piece of an entry, and reports whether it has one. A nil trailer drops the piece.
+// add reports whether an entry is a piece of the trailer, and appends the piece if so. A nil trailer drops the piece.
 func (t *Trailer) add(entry []byte) bool {
 	if entry[markAt]&trailerMark == 0 {
 		return false

@@ -39,6 +39,8 @@ type part struct {
 	shown Outcome // shown is the outcome to report if the transaction is refused. It comes from a peek or a refused take.
 }
 
+// keepParts notes what a round has done to the group's checks: it has taken them, or has yielded the outcomes that a refusal will
+// show.
 func (g *group) keepParts(action leaky.Action) {
 	t := g.txn
 	refused := t.groupRefused(g.from)
@@ -54,14 +56,14 @@ func (g *group) keepParts(action leaky.Action) {
 
 // takeAll takes all checks of each transaction, or none of them.
 //
-// The store takes one group as a whole. Several groups are peeked at first, which answers nearly every
-// refusal. Then takeAll takes the groups with few units left one by one, the scarcest first, and all others at once.
-// If one refuses now, because other callers were quicker, it refunds the rest and begins again.
+// The store takes one group atomically. A transaction of several groups is peeked at first, which answers nearly every refusal.
+// Then takeAll takes the groups with few units left one by one, the scarcest first, and all other groups at once. If a group
+// refuses now, because other callers were quicker, takeAll refunds the rest and starts again.
 //
-// The order matters when many callers race for the same counts. Whoever gets the scarcest one finds
-// enough in the others. If each began with another count, all could end up with a part and refund it.
-// The scarcest may be a caller's own, and the race may be for the second. If its losers took the third at the same
-// time, they could exhaust that for a moment.
+// The order matters when many callers race for the same counts. The caller that gets the scarcest count finds enough in the
+// others. If each caller began with another count, all could end up with a part and refund it. One such round is not enough: the
+// scarcest count may be a caller's own, and the race may be for the second scarcest. If the losers of that race took the third
+// count at the same time, they could exhaust it for a moment.
 //
 // The first round can be enough if all counts are large and less than half full, see guard.go.
 func (e *Executor) takeAll(ctx context.Context, txns []*Txn, opts Options) {
@@ -99,11 +101,11 @@ func (e *Executor) takeAll(ctx context.Context, txns []*Txn, opts Options) {
 	}
 }
 
-// peek peeks at the groups that the open transactions have not taken.
+// peek peeks at the groups that the open transactions have not taken. The first round may take them at once, with guards.
 func (e *Executor) peek(ctx context.Context, opts Options, first bool) {
 	e.allowAttempts()
 	for _, t := range e.open {
-		t.refused = false // it may have waited to start a penalty
+		t.refused = false // A refused transaction may still be open, because it has waited to start a penalty.
 		for from := 0; from < len(t.Checks); from = t.groupEnd(from) {
 			if !t.parts[from].taken {
 				e.add(t, from, t.groupEnd(from))
@@ -142,7 +144,8 @@ func (e *Executor) take(ctx context.Context, round Round) {
 	}
 }
 
-// addDue adds the groups that a transaction takes after so many rounds of takes.
+// addDue adds the groups that a transaction takes next, after so many rounds of takes. The scarcest group goes alone in the first
+// round, and in later rounds if it is near its limit. Otherwise all remaining groups go together.
 func (e *Executor) addDue(t *Txn, rounds int) {
 	at, fewest := t.scarcest()
 	isFirst := rounds == 0 && fewest < math.MaxInt64
@@ -158,7 +161,8 @@ func (e *Executor) addDue(t *Txn, rounds int) {
 	}
 }
 
-// scarcest returns the first check of the peeked group that admits the fewest further transactions, and their number.
+// scarcest finds the peeked group that admits the fewest further transactions like t. It returns the index of that group's first
+// check, and that number of transactions.
 func (t *Txn) scarcest() (at int, fewest int64) {
 	fewest = math.MaxInt64
 	for from := 0; from < len(t.Checks); from = t.groupEnd(from) {
@@ -169,12 +173,13 @@ func (t *Txn) scarcest() (at int, fewest int64) {
 	return at, fewest
 }
 
-// supply returns how many such transactions a peeked group admits, and whether it has anything to take.
+// supply returns how many transactions like t the peeked group at from admits, and whether the group has anything left to take.
 func (t *Txn) supply(from int) (n int64, takes bool) {
 	n = math.MaxInt64
 	for i, to := from, t.groupEnd(from); i < to; i++ {
 		if c, o := &t.Checks[i], &t.Outcomes[i]; c.Cost > 0 && !c.PeekOnly && o.Answered() && !t.parts[i].taken {
-			if takes = true; !c.Shadow && o.Cause != DecidedAlone { // a silent node must not delay the others
+			// Shadow checks refuse nothing. A silent node must not get a round of its own, which would delay the others.
+			if takes = true; !c.Shadow && o.Cause != DecidedAlone {
 				n = min(n, o.Remaining/c.Cost)
 			}
 		}
@@ -182,13 +187,12 @@ func (t *Txn) supply(from int) (n int64, takes bool) {
 	return n, takes
 }
 
-// undo refunds what refused transactions have taken, and shows the peeked outcomes in its place. A
-// transaction begins again if its refund is certain, because its part may have caused others to fail.
+// undo refunds what refused transactions have taken, and restores their peeked outcomes. A transaction then starts again if its
+// refund is certain, because the units that it held may have caused the others in the race to fail too.
 //
-// It refunds only what a holder has reported as taken, and only once. If that holder dies first, its
-// replica may refund units of other callers. But the crash has then lost the take as well, so both together
-// stay within what any crash may lose. Units that a silent node may have taken, and those that this node
-// decided alone, stay spent.
+// undo refunds only what a holder has reported as taken, and only once. If that holder dies first, its replica may refund units
+// of other callers. But the crash has then lost the take as well, so both together stay within what any crash may lose. Units
+// that a silent node may have taken, and units that this node has decided alone, stay spent.
 //
 // A refund does not know whose units it returns. If a reset comes between the take and the refund, the refund erases
 // units that others have taken since, up to the transaction's own cost.
@@ -215,7 +219,8 @@ func (e *Executor) undo(ctx context.Context, began time.Time) {
 	defer cancel()
 	e.send(refunding, Round{Action: leaky.Refund, Undoes: true})
 	deadline, hurried := ctx.Deadline()
-	hurried = hurried && time.Until(deadline) < min(time.Second, 10*time.Since(began)) // a retry that runs out of time could fail open
+	// A retry that runs out of time could fail open, so it needs ample time.
+	hurried = hurried && time.Until(deadline) < min(time.Second, 10*time.Since(began))
 	for _, t := range losers {
 		for i := range t.parts {
 			t.Outcomes[i], t.parts[i].taken = t.parts[i].shown, false
@@ -230,8 +235,8 @@ func (t *Txn) groupRefused(from int) bool {
 	return slices.ContainsFunc(t.Outcomes[from:t.groupEnd(from)], func(o Outcome) bool { return !o.Allowed })
 }
 
-// undoContext returns the context for refunds. They must be sent even if the caller has left, or its
-// deadline has passed. It ends with that deadline, but leaves a moment to send them.
+// undoContext returns the context for refunds, which must be sent even if the caller has left, or its deadline has passed. The
+// context ends at the caller's deadline, but no sooner than a moment from now.
 func undoContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	const sendTime = 2 * time.Millisecond
 	if deadline, ok := ctx.Deadline(); ok {

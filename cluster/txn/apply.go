@@ -14,8 +14,8 @@ type Counts interface {
 	Apply(action leaky.Action, check *leaky.Check, at int64) leaky.Result
 }
 
-// Apply decides a group, and appends the results of its checks. Every store calls it in the end. If [Exclusive] says so, the
-// caller must keep other groups away from the counts.
+// Apply decides a group, and appends the results of its checks. A Take stops at the first refusal. Every store decides through
+// Apply. If [Exclusive] returns true, the caller must keep other groups away from the counts meanwhile.
 func Apply(action leaky.Action, in Counts, checks []leaky.Check, results []leaky.Result, at int64) []leaky.Result {
 	if action == leaky.TakeAll {
 		return takeGroup(in, checks, results, at)
@@ -32,7 +32,7 @@ func Apply(action leaky.Action, in Counts, checks []leaky.Check, results []leaky
 	return results
 }
 
-// Exclusive reports whether a group changes several words at once.
+// Exclusive reports whether a group needs exclusive access to its partition, because it changes several words at once.
 func Exclusive(action leaky.Action, checks []leaky.Check) bool {
 	for i := range checks {
 		if checks[i].NeedsPartition() {
@@ -66,7 +66,7 @@ func takeGroup(in Counts, checks []leaky.Check, results []leaky.Result, at int64
 		if taken[i] = applyOne(leaky.Take, in, &checks[i], at); taken[i].Allowed {
 			continue
 		}
-		// Earlier checks have filled the same count, or the last room of the node.
+		// The peek has allowed this check, so earlier checks have filled the same count, or the node's last capacity.
 		for j := range checks[:i] {
 			if checks[j].Refundable(taken[j]) {
 				applyOne(leaky.Refund, in, &checks[j], at)
@@ -78,7 +78,8 @@ func takeGroup(in Counts, checks []leaky.Check, results []leaky.Result, at int64
 	return results
 }
 
-// inOneTurn gives all checks that wait the same turn, which is after the longest delay of their peeks. It does not change its argument.
+// inOneTurn gives all checks that may wait the same turn, after the longest delay of their peeks, because the request goes ahead
+// only then. It does not change its argument.
 func inOneTurn(checks []leaky.Check, peeks []leaky.Result) []leaky.Check {
 	var delay time.Duration
 	for i := range checks {

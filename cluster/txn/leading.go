@@ -8,8 +8,8 @@ import (
 
 // takeLeadingFirst runs each transaction as two: a Take of its leading checks and, if these allow it, a TakeAll of the rest.
 //
-// The leading checks of all transactions run first. That admits the same transactions as one after another would, as long as
-// no count is among the leading checks of one and in the rest of another.
+// The leading checks of all transactions run first. That admits the same transactions as running them one after another would, as
+// long as no count is among the leading checks of one transaction and in the rest of another.
 func (e *Executor) takeLeadingFirst(ctx context.Context, txns []*Txn, opts Options) {
 	halves := make([]Txn, 2*len(txns))
 	heads := make([]*Txn, len(txns))
@@ -32,7 +32,7 @@ func (e *Executor) takeLeadingFirst(ctx context.Context, txns []*Txn, opts Optio
 
 	for i, t := range txns {
 		t.refused = heads[i].refused || halves[2*i+1].refused
-		heads[i].refused = t.refused // so that its slots are released
+		heads[i].refused = t.refused // releaseRefused must also free the slots of the leading checks.
 	}
 	e.releaseRefused(ctx, append(tails, heads...), opts)
 	for i, t := range txns {

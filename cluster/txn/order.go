@@ -1,8 +1,8 @@
 package txn
 
-// The executor works on all transactions of a batch at once, but must admit the same ones, and start the same penalties, as
-// if they had come one after another. So in each round it goes through them in order, and notes what each may still do.
-// A transaction waits for the next round if it could get in the way of an earlier one.
+// The executor works on all transactions of a batch at once. But it must admit the same transactions, and start the same
+// penalties, as if they had come one after another. So in each round it goes through them in order, and notes what each may still
+// do. A transaction waits for the next round if it could get in the way of an earlier one.
 
 import (
 	"math"
@@ -10,13 +10,14 @@ import (
 	"weir/leaky"
 )
 
-// claim is what the earlier transactions of a round may still take from one count. Both fields are weights.
+// claim is what the earlier transactions of a round may still take from one count. Both fields are in the unit of [weight].
 type claim struct {
 	taken int64 // taken is the sum of what these transactions may take. It is 0 if none of them claims the count.
 	left  int64 // left is the least that any of them has found left. They can have different limits.
 }
 
-// weight returns how much of a count so many units take. In a count that drains, that depends on the check's limit.
+// weight returns how much of a count so many units occupy, in a measure that is comparable between checks. In a count that
+// drains, that is a time, which depends on the check's limit.
 func weight(c *leaky.Check, units int64) int64 {
 	if !c.Rule.Traits().Drains {
 		return units
@@ -47,12 +48,13 @@ func (e *Executor) reserve(checks []leaky.Check) {
 	for i := range checks {
 		c := &checks[i]
 		e.claims[c.Fingerprint] = claim{}
-		if c.Penalty != nil { // the counts of several billing days have one penalty
+		if c.Penalty != nil { // The counts of several billing days have one penalty.
 			e.claims[c.Penalty.Fingerprint] = claim{}
 		}
 	}
 }
 
+// isReserved reports whether reserve has claimed the check's count or its penalty in this round.
 func (e *Executor) isReserved(c leaky.Check) bool {
 	_, reserved := e.claims[c.Fingerprint]
 	if !reserved && c.Penalty != nil {
@@ -61,10 +63,10 @@ func (e *Executor) isReserved(c leaky.Check) bool {
 	return reserved
 }
 
-// mayPass reports whether the transaction may still get past the count at that index, as far as peeks have shown.
+// mayPass reports whether the transaction may still be allowed by the check at that index, as far as peeks have shown.
 func (t *Txn) mayPass(i int) bool { return !t.refused && !t.Outcomes[i].ShadowRefused }
 
-// allowAttempts lets the next peeks start penalties, except those that an earlier transaction may still get past.
+// allowAttempts lets the next peeks start penalties, except a penalty that an earlier transaction may still get past.
 func (e *Executor) allowAttempts() {
 	clear(e.penalties)
 	for _, t := range e.open {
@@ -81,8 +83,9 @@ func (e *Executor) allowAttempts() {
 	}
 }
 
-// choose advances the transactions whose peek has settled their fate: those that are refused, and those that fit even
-// if all earlier ones are taken. The others wait for the next round. The first one never waits, so takeAll ends.
+// choose advances the transactions whose peek is conclusive. A refused transaction goes on to undoing. A transaction that fits
+// even if all earlier ones are taken goes on to taking. The others wait for the next round. The first transaction never waits, so
+// takeAll ends.
 func (e *Executor) choose() {
 	clear(e.claims)
 	clear(e.penalties)
@@ -129,7 +132,9 @@ func (e *Executor) fits(t *Txn) bool {
 			isDelayed = isDelayed || !all.fits()
 		}
 	}
-	return !sharesLine || !isDelayed // a delay in one line takes a late turn in all, which would hold up earlier transactions
+	// A transaction that one count delays takes a late turn in all its counts that wait. That would hold up an earlier
+	// transaction in such a count.
+	return !sharesLine || !isDelayed
 }
 
 // claimUnits adds the peeked checks of a transaction to the claims.
@@ -145,7 +150,8 @@ func (e *Executor) claimUnits(t *Txn) {
 	if !linesUp {
 		return
 	}
-	// Each line gives the transaction its turn after the longest delay, however much it has left now.
+	// The transaction gets its turn after the longest delay in each count that waits, however much that count has left now. So no
+	// later transaction fits there.
 	for i := range t.Checks {
 		if c := &t.Checks[i]; c.Wait > 0 && c.Cost > 0 {
 			e.claims[c.Fingerprint] = claim{taken: 1}
@@ -153,7 +159,8 @@ func (e *Executor) claimUnits(t *Txn) {
 	}
 }
 
-// waitsForPenalties reports whether a peeked transaction must wait, so that a penalty starts between the right ones.
+// waitsForPenalties reports whether a peeked transaction must wait for the next round, so that a penalty starts at the right
+// place in the order of transactions.
 func (e *Executor) waitsForPenalties(t *Txn) bool {
 	for i := range t.Checks {
 		c := &t.Checks[i]
@@ -167,7 +174,7 @@ func (e *Executor) waitsForPenalties(t *Txn) bool {
 		case !e.mayStartPenalty(t, i):
 		case earlier.passes:
 			return true
-		case t.refused: // it takes nothing, so only another peek can start the penalty
+		case t.refused: // It takes nothing, so only another peek can start the penalty.
 			return true
 		}
 	}
@@ -186,7 +193,8 @@ func (e *Executor) notePenalties(t *Txn) {
 	}
 }
 
-// mayStartPenalty reports whether a check whose peek could start no penalty may find too few units after the earlier transactions.
+// mayStartPenalty reports whether a check may still start its penalty: its peek was not allowed to, and it may find too few units
+// after the earlier transactions.
 func (e *Executor) mayStartPenalty(t *Txn, i int) bool {
 	c, o := &t.Checks[i], &t.Outcomes[i]
 	canRunOut := 0 < c.Cost && c.Cost <= c.Rule.Limit()

@@ -17,18 +17,19 @@ type Outcome struct {
 	withheld withheld
 }
 
+// setRemaining sets Remaining, or Excess if units is negative.
 func (o *Outcome) setRemaining(units int64) { o.Remaining, o.Excess = max(units, 0), max(-units, 0) }
 
 // Cause says where the result of an outcome comes from.
 type Cause uint8
 
 const (
-	NotReached   Cause = iota // an earlier check refused, so there is no result
-	Unreachable               // no node decided; the result follows from the options
-	Full                      // the node has no room for the count, and no estimate
-	Approximated              // the holder has decided by an estimate, which may be too high
-	DecidedAlone              // no holder answered, so this node decided
-	Decided                   // the holder decided
+	NotReached   Cause = iota // NotReached means that an earlier check has refused, so there is no result.
+	Unreachable               // Unreachable means that no node has decided, so the result follows from the options.
+	Full                      // Full means that the node has no capacity for the count, and no approximate count applies.
+	Approximated              // Approximated means that an approximate count has decided, which may be too high.
+	DecidedAlone              // DecidedAlone means that no holder has answered, so this node has decided.
+	Decided                   // Decided means that the holder has decided by the exact count.
 )
 
 // UnknownWait is the wait after a refusal that no bucket has computed.
@@ -37,13 +38,14 @@ const UnknownWait = time.Second
 // Answered reports whether a node has answered the check.
 func (o *Outcome) Answered() bool { return o.Cause >= Full }
 
-// Computed reports whether the result is that of a bucket, exact or not.
+// Computed reports whether a count, exact or approximate, has produced the result.
 func (o *Outcome) Computed() bool { return o.Cause >= Approximated }
 
-// AtHolder reports whether the holder has counted the check, exactly or by an estimate, so that a refund finds the units of a take.
+// AtHolder reports whether the holder has counted the check, exactly or approximately, so that a refund finds the units of a
+// take.
 func (o *Outcome) AtHolder() bool { return o.Cause == Decided || o.Remedy == leaky.Stored }
 
-// Stated returns the result, with [UnknownWait] in a refusal that no bucket has computed.
+// Stated returns the result to show to the caller. A refusal that no count has computed gets [UnknownWait].
 func (o *Outcome) Stated() leaky.Result {
 	if o.Computed() || o.Allowed && !o.ShadowRefused {
 		return o.Result
@@ -70,7 +72,7 @@ func (t *Txn) Delay() (delay time.Duration) {
 // Exhausted reports whether a bucket has refused the check, rather than a failure.
 func (o *Outcome) Exhausted() bool { return !o.Allowed && o.Computed() }
 
-// Taken reports whether holders have taken all checks, so that a refund returns no units of others.
+// Taken reports whether holders have taken all checks, so that a refund of the transaction returns no units of other callers.
 func (t *Txn) Taken() bool {
 	if !t.Action.Takes() || t.refused {
 		return false
@@ -86,7 +88,7 @@ func (t *Txn) Taken() bool {
 	return true
 }
 
-// keep turns the reply about a group into outcomes.
+// keep stores the store's reply about a group in the outcomes of its transaction.
 func (g *group) keep(reply *Reply, round *Round) {
 	t := g.txn
 	t.Degraded = t.Degraded || reply.Degraded
@@ -101,7 +103,7 @@ func (g *group) keep(reply *Reply, round *Round) {
 			}
 			if o.NoCapacity {
 				t.Degraded = true
-				o.Remedy = o.Remedy.If(!reply.Unreached) // a refund goes to the holder, but these units are on this node
+				o.Remedy = o.Remedy.If(!reply.Unreached) // A refund goes to the holder, but these units are on this node.
 				round.withoutRoom(&t.Checks[g.from+i], o)
 			} else if reply.Unreached {
 				o.Cause = DecidedAlone
@@ -118,7 +120,8 @@ func (g *group) keep(reply *Reply, round *Round) {
 	}
 }
 
-// withoutRoom completes the outcome of a check whose result has the flag NoCapacity. Only an estimate refuses with a wait.
+// withoutRoom completes the outcome of a check whose result has the flag NoCapacity, by the round's OnFull. Only an approximate
+// count refuses with a wait.
 func (r *Round) withoutRoom(c *leaky.Check, o *Outcome) {
 	o.Cause = Full
 	refuses := !o.Allowed || o.ShadowRefused
@@ -126,7 +129,8 @@ func (r *Round) withoutRoom(c *leaky.Check, o *Outcome) {
 	case r.OnFull == shard.Refuse:
 		o.Allowed = o.Allowed && !(r.Action == leaky.Charge && r.ChargesRefuse)
 	case r.OnFull == shard.Admit:
-	case refuses && o.RetryAfter > 0: // even a bill can meet this, because a holder of release 0.22 takes no window for one
+	// This can apply even to a billed quota, because a holder of release 0.22 treats no window as billed.
+	case refuses && o.RetryAfter > 0:
 		o.Cause = Approximated
 	case !refuses && !c.Billed:
 		o.Cause = Approximated
@@ -146,7 +150,7 @@ func (o *Options) unreachable(c *leaky.Check, action leaky.Action) Outcome {
 	case c.Impossible():
 		return Outcome{Result: c.Rule.Peek(0, 0, c.Cost), Cause: DecidedAlone}
 	case o.OnUnreachable == Deny && c.Cost > 0:
-	case o.OnUnreachable == Deny && c.Penalty != nil: // it could refuse a cost of 0
+	case o.OnUnreachable == Deny && c.Penalty != nil: // A penalty could refuse even a cost of 0.
 	case action == leaky.Take:
 		_, r = c.Rule.Take(0, 0, c.Cost)
 	default:

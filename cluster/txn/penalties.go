@@ -12,7 +12,8 @@ type withheld struct {
 	time  time.Duration // time is how long the penalty lasts after the count is empty.
 }
 
-// withhold makes the outcome of a check with a penalty say that nothing remains until the caller may come back.
+// withhold changes the outcome of a check whose penalty is running, so that it shows no remaining units until the caller may come
+// back.
 func (o *Outcome) withhold(action leaky.Action) {
 	if waitsForTurn := o.Allowed && !o.ShadowRefused && !action.Adjusts(); waitsForTurn || o.RetryAfter == 0 {
 		return
@@ -22,12 +23,12 @@ func (o *Outcome) withhold(action leaky.Action) {
 	o.ResetAfter += o.withheld.time
 }
 
-// Counted returns Remaining and ResetAfter as the count has them, whatever its penalty says.
+// Counted returns Remaining and ResetAfter as the count has them, without the effect of a penalty.
 func (o *Outcome) Counted() (remaining int64, resetAfter time.Duration) {
 	return o.Remaining + o.withheld.units, o.ResetAfter - o.withheld.time
 }
 
-// Recount adds units to the count that the outcome of a period with a penalty shows. They may be negative.
+// Recount adds units, which may be negative, to the used units in the outcome of a period with a penalty.
 func (o *Outcome) Recount(units int64) {
 	o.setRemaining(o.Remaining + o.withheld.units - o.Excess - units)
 	if o.RetryAfter > 0 {
@@ -36,7 +37,7 @@ func (o *Outcome) Recount(units int64) {
 	}
 }
 
-// setAttempt says whether the peeks at the transaction's checks stand for their takes.
+// setAttempt sets whether peeks at the transaction's checks may start penalties, as their takes would.
 func (t *Txn) setAttempt(attempt bool) {
 	for i := range t.Checks {
 		t.Checks[i].Attempt = attempt && t.Checks[i].Penalty != nil

@@ -37,7 +37,7 @@ func NewExecutor(store Store) *Executor {
 // come one after another.
 func (e *Executor) Run(ctx context.Context, txns []*Txn, opts Options) {
 	for len(txns) > 0 {
-		first, n := txns[0], 0 // a round has one action
+		first, n := txns[0], 0 // Only neighbours that run alike can share rounds, because a round has one action.
 		for ; n < len(txns) && txns[n].runsLike(first); n++ {
 			t := txns[n]
 			t.Outcomes = slices.Grow(t.Outcomes[:0], len(t.Checks))[:len(t.Checks)]
@@ -67,8 +67,8 @@ func (t *Txn) runsLike(other *Txn) bool {
 	return t.Action == other.Action && t.Each == other.Each && (t.Leading > 0) == (other.Leading > 0)
 }
 
-// takeInOrder takes one group of each transaction in each round. A group waits while an earlier
-// transaction has yet to take one of its counts.
+// takeInOrder takes the checks of each transaction up to its first refusal, one group in each round. A group waits while an
+// earlier transaction has yet to take one of its counts.
 func (e *Executor) takeInOrder(ctx context.Context, txns []*Txn, opts Options) {
 	for more := true; more; {
 		more = false
@@ -91,7 +91,9 @@ func (e *Executor) takeInOrder(ctx context.Context, txns []*Txn, opts Options) {
 		round.MoreFollows = round.MoreFollows || more
 		e.send(ctx, round)
 	}
-	for _, t := range txns { // an exhausted bucket is a better reason than a failure
+	// If a failure has refused a transaction, peek at its remaining checks. An exhausted bucket would be a better reason to
+	// report.
+	for _, t := range txns {
 		if t.Degraded && t.refused && !slices.ContainsFunc(t.Outcomes, func(o Outcome) bool { return o.Exhausted() }) {
 			if from := slices.IndexFunc(t.Outcomes, func(o Outcome) bool { return o.Cause == NotReached }); from > 0 {
 				e.addFrom(t, from)
@@ -106,6 +108,7 @@ func (e *Executor) add(t *Txn, from, to int) {
 	e.groups, e.checks = append(e.groups, group{t, from, to}), append(e.checks, t.Checks[from:to])
 }
 
+// addFrom adds all groups of a transaction from that check on.
 func (e *Executor) addFrom(t *Txn, from int) {
 	for ; from < len(t.Checks); from = t.groupEnd(from) {
 		e.add(t, from, t.groupEnd(from))
@@ -124,7 +127,7 @@ func (e *Executor) send(ctx context.Context, round Round) {
 		return
 	}
 	if round.Action == leaky.TakeAll && !slices.ContainsFunc(e.checks, func(g []leaky.Check) bool { return len(g) > 1 }) {
-		round.Action = leaky.Take // the same for single checks, and cheaper
+		round.Action = leaky.Take // For single checks, Take does the same and is cheaper.
 	}
 	replies := e.store.Decide(ctx, e.checks, round)
 	for i := range replies {

@@ -43,11 +43,11 @@ func (e *Executor) releaseRefused(ctx context.Context, txns []*Txn, opts Options
 	e.groups, e.checks = e.groups[:0], e.checks[:0]
 }
 
-// mayOccupy reports whether a check of a refused transaction may have left a slot occupied. Without a
-// failure, undo frees the slots of a TakeAll, and the store those of a group that it refuses.
+// mayOccupy reports whether a check of a refused transaction may have left a slot occupied. Without a failure, undo frees the
+// slots of a TakeAll, and the store frees the slots of a group that it refuses.
 func (t *Txn) mayOccupy(i int) bool {
 	o := &t.Outcomes[i]
-	if t.Checks[i].Queuing.KeepsPlace { // it takes nothing, and a release would end its place
+	if t.Checks[i].Queuing.KeepsPlace { // Such a check takes nothing, and a release would end its place.
 		return false
 	}
 	if t.Degraded {

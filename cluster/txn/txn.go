@@ -9,9 +9,9 @@
 // A take in two partitions needs two rounds, because a request that the first group refuses must not count in the
 // second, even for a moment. One round with a refund would be faster, but a lost refund would overcharge for good.
 //
-// Mode all and Envoy's calls need one round trip for all their partitions while each count is less than half full, and
-// its limit is at least 100 times the cost; otherwise three. Partitions with room for fewer than 100 requests are taken
-// one by one, so that the losers of a race leave the larger partitions alone. A request can then take five round trips.
+// Mode all and Envoy's calls need one round trip for all their partitions while each count is less than half full, and its limit
+// is at least 100 times the cost. Otherwise they need three. Partitions with units for fewer than 100 requests are taken one by
+// one, so that the losers of a race leave the larger partitions alone. A request can then take five round trips.
 package txn
 
 import (
@@ -49,8 +49,8 @@ type Store interface {
 	// NearLimit returns the set that all executors of a node share.
 	NearLimit() *NearLimit
 
-	// Lacks reports whether the store can tell at once that the partition has none of these counts. That is
-	// far cheaper than peeks. It is safe for concurrent use.
+	// Lacks reports whether the store knows at once that the partition has none of these counts. That is far cheaper than peeks.
+	// Lacks is safe for concurrent use.
 	Lacks(partition uint32, fingerprints []uint64) bool
 }
 
@@ -90,9 +90,10 @@ type Options struct {
 type OnUnreachable uint8
 
 const (
-	Local OnUnreachable = iota // this node decides with its own table; it makes no refund, because the units are at the holder
-	Allow                      // no node decides, and the check is allowed
-	Deny                       // no node decides, and the check is refused
+	// Local lets this node decide with its own table. It makes no refund, because the units are at the holder.
+	Local OnUnreachable = iota
+	Allow               // Allow allows the check without counting it.
+	Deny                // Deny refuses the check.
 )
 
 // String returns the word in the policy file.

@@ -1,7 +1,8 @@
-// Package timing has the times by which nodes and clients tell a late call from a dead node.
+// Package timing has the times by which nodes and clients distinguish a late call from a dead node.
 //
-// They depend on each other, and on the clients' default timeout. TestTimesFitTogether states how, so read it before
-// you change one. Times that nothing else depends on stay in their packages. Package admission maps the mechanisms.
+// The times depend on each other, and on the clients' default timeout. TestTimesFitTogether states how, so read it before you
+// change one. Times that nothing else depends on stay in their packages. The comment of package admission gives an overview of
+// the mechanisms that use these.
 package timing
 
 import "time"
@@ -18,16 +19,17 @@ const (
 	// close their half of the connection at once, and still read the answer.
 	Stale = 250 * time.Millisecond
 
-	// BusyFor is how long after a long wait a node tells pings that it is overloaded.
+	// BusyFor is how long after a long wait a node answers the pings of clients as overloaded.
 	BusyFor = time.Second
-	// OverloadedFor is the same for its heartbeats and its fault, which must not flap.
+	// OverloadedFor is how long after a long wait its heartbeats and its fault show the overload. That is longer, because these
+	// must not flap.
 	OverloadedFor = 5 * time.Second
 
 	// Chronic is how long all answers of a peer may be late before its replicas take over. A takeover can lose units, but
 	// a longer wait costs an API with few workers most of its capacity.
 	Chronic = 10 * time.Second
 
-	// Evidence is how long a list or a backup waits for one answer of a living member, before it calls itself incomplete.
+	// Evidence is how long a list or a backup waits for one answer of a living member, before it reports itself as incomplete.
 	Evidence = 5 * time.Second
 	// Gathering is how long a backup waits for all such answers. Its client gives up after a minute of silence.
 	Gathering = 30 * time.Second
@@ -49,7 +51,8 @@ type Limits struct {
 	Deaf       time.Duration // Deaf is how long a peer may owe an answer although its frames arrive.
 }
 
-// overloadFactor allows for thousands of connections, among which one garbage collection can hold up a heartbeat for 100 ms.
+// overloadFactor extends the limits while a node is overloaded. It allows for thousands of connections, with which one garbage
+// collection can hold up a heartbeat for 100 ms.
 const overloadFactor = 2
 
 // Normal returns the limits for a forward timeout that apply while neither node is overloaded.

@@ -1,7 +1,7 @@
 // Package backup writes a backup of the whole cluster (write.go), and restores one (restore.go).
 //
-// The node that does so asks the holder of each partition in turn (partitions.go). So only one partition at a time is
-// locked or in memory. A restore ends when every member has saved it (save.go).
+// The node that does so asks the holder of each partition in turn (partitions.go). So only one partition at a time is locked or
+// in memory. One restore runs at a time (turn.go), and it ends when every member has saved it (save.go).
 package backup
 
 import (
@@ -23,13 +23,14 @@ type Node interface {
 	// Owner returns the name of the partition's owner, or "" if it has none.
 	Owner(partition uint32) string
 	Holds(partition uint32) bool
-	// Backup returns the counts of a partition that this node holds, or with orReplica of one whose replica it has.
+	// Backup returns the counts of a partition that this node holds. With orReplica, it also answers as the partition's replica.
 	Backup(partition uint32, orReplica bool) (merge.Lineage, bool)
-	// RestoreBackup compares or merges a partition. It returns 0 unless this node holds the partition.
+	// RestoreBackup compares a partition of a backup with this node's, and merges it if apply is true. It returns 0 unless this
+	// node holds the partition.
 	RestoreBackup(ctx context.Context, r *merge.Delta, apply bool) merge.Overlap
 	// SpreadBlocks exchanges blocks with all members, beginning with the changes.
 	SpreadBlocks(ctx context.Context, changes ...blocks.Entry)
-	// GatherBlocks fetches the blocks of all living members, and returns those that have not sent them.
+	// GatherBlocks fetches the blocks of all living members, and returns the names of the members that have not sent them.
 	GatherBlocks(ctx context.Context) (unconfirmed []string)
 	// SaveRestored forgets cached refusals, and saves counts, blocks and the note if the node has a disk.
 	SaveRestored(note string) (saved bool, _ error)
@@ -40,12 +41,12 @@ type Node interface {
 type Limiter interface {
 	// CheckNote returns a warning for each bucket whose counts the restore cannot add up.
 	CheckNote(ctx context.Context, note string) []string
-	// MergeNote merges the note, and returns the node's own. Every member gets it, and more than once.
+	// MergeNote merges the backup's note, and returns the node's own. It runs on every member, and more than once.
 	MergeNote(note string) string
 	// JoinCounters moves counts to the periods of a chunk of records that the cluster has just merged. It returns the
 	// number of counters that keep their own period, and a sentence for each move that has failed.
 	JoinCounters(ctx context.Context, chunk string) (apart int, unfinished []string, err error)
-	// Backlogs returns what a backup must wait for, because names may wait for their records.
+	// Backlogs returns the queues of names that have no record yet. A backup must wait for them.
 	Backlogs() []records.Backlog
 }
 
@@ -60,7 +61,8 @@ func (noLimiter) JoinCounters(context.Context, string) (int, []string, error) { 
 // mergeNoteQuery calls [Limiter.MergeNote].
 var mergeNoteQuery = query.New("restore.merge-note", query.Text, query.Text)
 
-// Service is one node's part in backups. It is safe for concurrent use: only restoring changes once the cluster is open.
+// Service is one node's part in backups. It is safe for concurrent use: of its fields, only restoring changes once the cluster is
+// open.
 type Service struct {
 	local   membership.Local
 	members membership.Members
@@ -84,7 +86,7 @@ func New(local membership.Local, members membership.Members, node Node, records 
 	return s
 }
 
-// SetLimiter must be called before the cluster opens.
+// SetLimiter sets the limiter that restores notes and names. Call it before the cluster opens.
 func (s *Service) SetLimiter(l Limiter) { s.limiter = l }
 
 // blocked returns the number of blocked callers.

@@ -24,22 +24,23 @@ var partitionQuery = query.New("archive", query.Text, query.Text)
 // A query about a partition is one of these bytes and a partition. An empty answer means that the member does not
 // hold the partition.
 const (
-	opRead        = 'r' // the answer is the partition's frame in a backup file
-	opReadReplica = 'c' // the same, and the replica may answer
-	opCompare     = '?' // the frame follows, and the answer is a merge.Overlap
-	opMerge       = 'm' // the same, and the holder merges the frame
+	opRead        = 'r' // opRead asks for the partition's frame in a backup file.
+	opReadReplica = 'c' // opReadReplica is opRead, but the replica may answer too.
+	opCompare     = '?' // opCompare is followed by a frame, and the answer is a merge.Overlap.
+	opMerge       = 'm' // opMerge is opCompare, but the holder also merges the frame.
 )
 
 const (
-	queryHead = 5 // bytes before the frame
+	queryHead = 5 // queryHead is the number of bytes before the frame.
 
 	// holderPatience is how long a backup or a restore waits for a partition to get a holder.
 	holderPatience = 10 * time.Second
 	askHolderEvery = 100 * time.Millisecond
 )
 
-// askHolder sends a query about a partition to the members until one has an answer. If none has, it returns nil, and
-// an error if one has rejected the query. Asking again would not help then.
+// askHolder sends a query about a partition to this node, the owner and then the other members, until one of them answers as the
+// holder. If none does, it returns nil. It also returns an error if a member has rejected the query, because asking again would
+// not help then.
 func (s *Service) askHolder(ctx context.Context, op byte, partition uint32, frame []byte) ([]byte, error) {
 	question := append(binary.BigEndian.AppendUint32([]byte{op}, partition), frame...)
 	answer, err := s.answerPartition(ctx, question)
@@ -62,11 +63,12 @@ func (s *Service) askHolder(ctx context.Context, op byte, partition uint32, fram
 		if !p.Greeted() || p.Silent() {
 			continue
 		}
-		once := func(ctx context.Context, subject, piece string) (string, error) { // a piece must not be repeated
+		// A piece must not be repeated, so membership.Patiently would not do.
+		once := func(ctx context.Context, subject, piece string) (string, error) {
 			return p.QueryWithin(ctx, membership.Patience, subject, piece)
 		}
 		ask := func(piece string) (string, error) { return partitionQuery.Ask(ctx, once, piece) }
-		answer, err := pieces.Ask(ask, question) // package rpc counts errors
+		answer, err := pieces.Ask(ask, question) // Package rpc counts errors.
 		if len(answer) > 0 {
 			return answer, nil
 		}
@@ -84,6 +86,7 @@ func rejected(err error) (reason string, ok bool) {
 	return failure.Text, true
 }
 
+// answerPartition answers a query about a partition. The answer is nil if this node does not hold the partition.
 func (s *Service) answerPartition(ctx context.Context, question []byte) ([]byte, error) {
 	if len(question) < queryHead || binary.BigEndian.Uint32(question[1:]) >= ring.Partitions {
 		return nil, errQuery
@@ -92,7 +95,7 @@ func (s *Service) answerPartition(ctx context.Context, question []byte) ([]byte,
 	case opRead, opReadReplica:
 		return s.frameOf(partition, op == opReadReplica), nil
 	case opCompare, opMerge:
-		if !s.node.Holds(partition) { // which saves decoding
+		if !s.node.Holds(partition) { // Checking first saves decoding the frame.
 			return nil, nil
 		}
 		delta, err := decodePartition(question[queryHead:], s.local.LoadingClock())
@@ -112,7 +115,7 @@ func (s *Service) answerPartition(ctx context.Context, question []byte) ([]byte,
 
 var errQuery = &rpc.Error{Code: rpc.CodeInvalid, Text: "malformed query about a backup"}
 
-// frameOf returns the frame of a partition, or nil.
+// frameOf returns the partition's frame for a backup file, or nil if this node cannot supply it.
 func (s *Service) frameOf(partition uint32, orReplica bool) []byte {
 	lineage, ok := s.node.Backup(partition, orReplica)
 	if !ok {
@@ -123,7 +126,7 @@ func (s *Service) frameOf(partition uint32, orReplica bool) []byte {
 }
 
 func clockBytes(clock snapshot.Clock) []byte {
-	b, _ := binary.Append(nil, binary.BigEndian, clock) // its size is fixed
+	b, _ := binary.Append(nil, binary.BigEndian, clock) // A value of a fixed size causes no error.
 	return b
 }
 
@@ -133,7 +136,7 @@ func cutClock(frame []byte) (clock snapshot.Clock, rest []byte, ok bool) {
 	return clock, frame[n:], err == nil
 }
 
-// decodePartition converts the frame of a partition to this node's clock.
+// decodePartition decodes the frame of a partition, and converts it to this node's clock.
 func decodePartition(frame []byte, now snapshot.Clock) (merge.Delta, error) {
 	saved, rest, ok := cutClock(frame)
 	_, shift := now.Since(saved)
@@ -148,7 +151,7 @@ func decodePartition(frame []byte, now snapshot.Clock) (merge.Delta, error) {
 	return delta, nil
 }
 
-// pause waits before partitions without a holder are tried again.
+// pause waits for askHolderEvery before the next attempt. It returns an error if ctx ends or the cluster closes.
 func (s *Service) pause(ctx context.Context) error {
 	select {
 	case <-time.After(askHolderEvery):

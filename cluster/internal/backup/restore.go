@@ -19,8 +19,8 @@ import (
 	"weir/ring"
 )
 
-// Restore merges a stream of [Backup.Write] into the cluster, or only checks it. It adds what the
-// cluster lacks, so it can be repeated after an error. It returns when the members have saved the result.
+// Restore merges a stream of [Service.Write] into the cluster, or only checks it if target.Confirm is empty. It adds only what
+// the cluster lacks, so it can be repeated after an error. It returns when the members have saved the result.
 //
 // The error is a [backupfile.FileError] or a [backupfile.Conflict] if the backup is refused.
 func (s *Service) Restore(ctx context.Context, from io.Reader, target backupfile.Target) (backupfile.Report, error) {
@@ -70,7 +70,7 @@ type restoreRun struct {
 	unfinished int // unfinished is the number of moves of counts that have failed. The report names only the first maxUnfinished.
 }
 
-// maxUnfinished is the number of unfinished moves that a report names. A command reads only so much.
+// maxUnfinished is the number of failed moves that a report names, because the command reads only a limited answer.
 const maxUnfinished = 1000
 
 func (r *restoreRun) checkHead(ctx context.Context, target backupfile.Target) error {
@@ -91,7 +91,7 @@ func (r *restoreRun) checkHead(ctx context.Context, target backupfile.Target) er
 	return nil
 }
 
-// refuseHashKey returns the error for a backup whose hash key has this mark, and is not the cluster's.
+// refuseHashKey returns the error for a backup that was written under another hash key, whose digest is keyDigest.
 func refuseHashKey(keyDigest uint64) error {
 	const warning = "Do not change the hash-key of a cluster whose counts matter, because it would lose them"
 	if errors.Is(changelog.HashKeyError(keyDigest), changelog.ErrNoSecret) {
@@ -110,7 +110,7 @@ func (r *restoreRun) restoreFrames(ctx context.Context, progress backupfile.Prog
 	}
 	var pacer fair.Pacer
 	for {
-		pacer.Rest() // it counts the waits for other nodes as work, so it paces those too
+		pacer.Rest() // The pacer counts the waits for other nodes as work, so it paces those nodes too.
 		kind, frame, err := r.file.Next()
 		switch {
 		case err == io.EOF:
@@ -149,17 +149,19 @@ func (r *restoreRun) restoreText(ctx context.Context, frame []byte) error {
 		return nil
 	}
 	r.local.Blocks.Restore(news, now.Deciding)
-	r.node.SpreadBlocks(ctx, news...) // a member that misses them gets them with its next exchange
+	r.node.SpreadBlocks(ctx, news...) // A member that misses them gets them with its next exchange.
 	r.limiter.MergeNote(r.note)
 	for _, p := range membership.Living(r.members) {
 		if p.Greeted() {
-			_, _ = mergeNoteQuery.Ask(ctx, membership.Patiently(p), r.note) // save repeats it, and reports errors
+			// save repeats this query, and reports its errors.
+			_, _ = mergeNoteQuery.Ask(ctx, membership.Patiently(p), r.note)
 		}
 	}
 	return nil
 }
 
-// newBlocks returns the entries that the cluster lacks. It leaves out blocks that would displace the cluster's own.
+// newBlocks returns the entries that the cluster lacks, and counts all entries in the report. It leaves out blocks that would
+// displace the cluster's own.
 func (r *restoreRun) newBlocks(entries []blocks.Entry, at int64) (news []blocks.Entry) {
 	known := make(map[uint64]blocks.Entry)
 	for _, e := range r.local.Blocks.Entries() {
@@ -179,7 +181,7 @@ func (r *restoreRun) newBlocks(entries []blocks.Entry, at int64) (news []blocks.
 		case isNews && blocked:
 			outcome.Merged++
 			room--
-		case e.Until == 0: // it was lifted
+		case e.Until == 0: // The entry is an unblock, which the report leaves out.
 		case !blocked:
 			outcome.Expired++
 		case e.Change.At == own.Change.At:
@@ -227,6 +229,7 @@ func (r *restoreRun) restoreRecords(ctx context.Context, chunk []byte) error {
 	return cmp.Or(err, ctx.Err())
 }
 
+// mergeRecords merges records into this node's set, and pushes them to the other members.
 func (r *restoreRun) mergeRecords(ctx context.Context, news []records.Entry) {
 	if len(news) == 0 {
 		return
@@ -237,7 +240,7 @@ func (r *restoreRun) mergeRecords(ctx context.Context, news []records.Entry) {
 	r.records.Set().Merge(news)
 	for _, p := range membership.Living(r.members) {
 		if !p.Silent() {
-			r.records.Push(ctx, p, news) // a member that misses them pulls them
+			r.records.Push(ctx, p, news) // A member that misses them pulls them later.
 		}
 	}
 }

@@ -17,8 +17,8 @@ import (
 	"weir/rpc"
 )
 
-// A restore ends when every member has written it to its disk. The question is the ID of the restore, a space and the
-// backup's note. The answer is empty after success, saveBusy if the member needs more time, or else a problem.
+// saveQuery asks a member to write a restore to its disk. The question is the ID of the restore, a space and the backup's note.
+// The answer is empty after success, saveBusy if the member needs more time, or else a problem.
 var saveQuery = query.New("restore.save", query.Text, query.Text)
 
 const (
@@ -26,7 +26,7 @@ const (
 	savePatience = 45 * time.Second
 )
 
-// save has all living members save what is restored, and reports those that have not.
+// save has all living members save what is restored, and adds the members that have not saved it to the report.
 func (r *restoreRun) save(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, savePatience)
 	defer cancel()
@@ -79,6 +79,7 @@ type saving struct {
 	err     error         // err is the result. It may be read only after done is closed.
 }
 
+// answer starts the save of a restore if necessary, and waits a moment for its result.
 func (s *saver) answer(ctx context.Context, question string) (string, error) {
 	restore, note, _ := strings.Cut(question, " ")
 	run := s.begin(restore, note)
@@ -98,7 +99,8 @@ func (s *saver) answer(ctx context.Context, question string) (string, error) {
 	return "", nil
 }
 
-// begin returns the save of a restore, or that of another one which is still running.
+// begin returns the save of a restore, which it starts if necessary. While the save of another restore is running, it returns
+// that one instead.
 func (s *saver) begin(restore, note string) *saving {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -107,7 +109,7 @@ func (s *saver) begin(restore, note string) *saving {
 	}
 	run := &saving{restore: restore, done: make(chan struct{})}
 	s.last = run
-	go func() { // Close does not wait for it, because a disk may hang
+	go func() { // Close does not wait for this goroutine, because a disk may hang.
 		defer close(run.done)
 		run.err = s.save(note)
 	}()
@@ -127,7 +129,7 @@ func isClosed(c <-chan struct{}) bool {
 func (s *Service) saveRestored(note string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), savePatience)
 	defer cancel()
-	own := s.limiter.MergeNote(note) // again, to prolong the restored counters of edited periods
+	own := s.limiter.MergeNote(note) // Merging again prolongs the restored counters of edited periods.
 	saved, err := s.node.SaveRestored(own)
 	unsynced := s.records.Sync(ctx)
 	switch {

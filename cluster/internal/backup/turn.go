@@ -10,14 +10,16 @@ import (
 	"weir/internal/storage/backupfile"
 )
 
-// One restore runs at a time, because two could both move a count: see [Limiter.JoinCounters]. A node first notes its
-// own restore, and then asks the others. So at least one of two nodes sees the other, and a crash leaves no lock behind.
-var restoringQuery = query.New("restore.running", query.Text, query.Text) // the answer is isRestoring, or empty
+// restoringQuery asks a member whether it runs a restore. The answer is isRestoring, or empty.
+//
+// Only one restore may run at a time, because two could both move a count, see [Limiter.JoinCounters]. A node first notes its own
+// restore, and then asks the others. So at least one of two nodes sees the other, and a crash leaves no lock behind.
+var restoringQuery = query.New("restore.running", query.Text, query.Text)
 
 const (
 	isRestoring = "yes"
 
-	// yieldPatience is how long a node waits for another one, which may have begun at the same moment, to give up.
+	// yieldPatience is how long a node waits for another node to give up a restore that may have begun at the same moment.
 	yieldPatience = time.Second
 )
 
@@ -31,7 +33,7 @@ func (s *Service) answerRestoring(context.Context, string) (string, error) {
 	return "", nil
 }
 
-// takeTurn returns an error if another restore runs. Otherwise the caller must call endTurn.
+// takeTurn claims the right to restore, or returns an error if another restore runs. After success, the caller must call endTurn.
 func (s *Service) takeTurn(ctx context.Context) error {
 	if s.restoring.Swap(true) {
 		return anotherRestore(s.local.Self.Name)
@@ -57,7 +59,7 @@ func (s *Service) checkIdle(ctx context.Context, p membership.Peer) error {
 	for {
 		answer, err := restoringQuery.Ask(ctx, membership.Patiently(p), "")
 		switch {
-		case err != nil && p.Silent(): // a restore works without a dead node
+		case err != nil && p.Silent(): // A restore works without a dead node.
 			return nil
 		case err != nil:
 			return fmt.Errorf("cannot ask node %q whether it runs another restore: %w", name, err)

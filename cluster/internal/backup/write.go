@@ -16,17 +16,17 @@ import (
 	"weir/ring"
 )
 
-// The kinds of content, beside the tables of records.
+// These are the kinds of content that reports name, besides the tables of records.
 const (
 	contentCounts = "buckets"
 	contentBlocks = "blocks"
 )
 
-// backupChunk is the size of a frame of records. A restore locks the set for one at a time.
+// backupChunk is the size of a frame of records in bytes. A restore locks the set of records for one frame at a time.
 const backupChunk = 32 << 10
 
-// Write writes the counts, blocks and records of the whole cluster as a stream. The backup has every
-// change from before the call, unless the result says that it is incomplete. After an error it has no end.
+// Write writes the counts, blocks and records of the whole cluster as a stream. The backup has every change from before the call,
+// unless the result says that it is incomplete. After an error the stream lacks its end frame, so readers refuse it.
 func (s *Service) Write(ctx context.Context, to io.Writer, source backupfile.Source) (backupfile.End, error) {
 	origin := s.local.Origin
 	b := backupRun{Service: s, file: backupfile.NewWriter(to, backupfile.Head{
@@ -79,10 +79,12 @@ type backupRun struct {
 	pacer fair.Pacer
 }
 
+// has notes that the backup contains so many things of a kind.
 func (b *backupRun) has(kind string, count int) {
 	b.end.Contents = append(b.end.Contents, backupfile.Content{Kind: kind, Count: count})
 }
 
+// lacks notes reasons why the backup is incomplete.
 func (b *backupRun) lacks(causes ...string) {
 	for _, cause := range causes {
 		if !slices.Contains(b.end.Incomplete, cause) {
@@ -133,7 +135,7 @@ func (b *backupRun) writePartitions(ctx context.Context, progress backupfile.Pro
 	}
 	b.members.AwaitGreetings(ctx)
 	counts := 0
-	unreadable := make(map[string]int) // the number of partitions for each reason
+	unreadable := make(map[string]int) // unreadable counts the partitions for each error.
 	var deadline time.Time
 	for op := byte(opRead); ; {
 		last := !deadline.IsZero() && time.Now().After(deadline)
@@ -181,8 +183,8 @@ func (b *backupRun) writePartitions(ctx context.Context, progress backupfile.Pro
 	return nil
 }
 
-// readPartition returns the frame of a partition and its number of counts, or nil if no holder answers. If the holder
-// rejects the query, it is content with the replica. After an error, asking again would not help.
+// readPartition returns the frame of a partition and its number of counts, or nil if no holder answers. If the holder rejects the
+// query, readPartition accepts the replica's copy. After an error, asking again would not help.
 func (b *backupRun) readPartition(ctx context.Context, op byte, partition uint32) (frame []byte, counts int, err error) {
 	frame, err = b.askHolder(ctx, op, partition, nil)
 	if err != nil {
@@ -199,7 +201,7 @@ func (b *backupRun) readPartition(ctx context.Context, op byte, partition uint32
 	return frame, counts, nil
 }
 
-// warnOfAbsent names the members that may count without the others.
+// warnOfAbsent adds a warning for each failed or silent member, which may be counting without the others.
 func (b *backupRun) warnOfAbsent() {
 	for _, p := range b.members.Peers() {
 		if p.Failed() || p.Silent() {

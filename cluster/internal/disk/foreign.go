@@ -13,9 +13,9 @@ import (
 	"weir/leaky"
 )
 
-// removeIfEmpty handles the files of another hash key. It returns fs.ErrNotExist if they had nothing to lose, and are
-// gone. If the snapshot is not intact, it returns the reason, because damage can also change the mark. Otherwise it
-// returns mismatch.
+// removeIfEmpty handles files that were written under another hash key, whose digest is keyDigest. If they have nothing to lose,
+// it removes them and returns fs.ErrNotExist. If the snapshot is not intact, it returns the reason, because damage can also
+// change the digest. Otherwise it returns mismatch.
 func (d *Disk) removeIfEmpty(path string, keyDigest changelog.HashKeyError, mismatch error) error {
 	origin := d.local.Origin
 	origin.HashKey = uint64(keyDigest)
@@ -27,7 +27,8 @@ func (d *Disk) removeIfEmpty(path string, keyDigest changelog.HashKeyError, mism
 	if !s.isEmpty(path, trailer) {
 		return mismatch
 	}
-	for _, name := range []string{changeLogOf(path), path} { // in this order, a crash leaves no changes of that key behind
+	// In this order, a crash leaves no change log of that key without its snapshot.
+	for _, name := range []string{changeLogOf(path), path} {
 		if err := os.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("cluster: %w", err)
 		}

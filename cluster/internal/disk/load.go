@@ -26,23 +26,23 @@ import (
 // right, and add up with what was used meanwhile. Operators' blocks return in the same way. A count is lost only if
 // every node that saved it has a wrong clock. With --replicas 0, one wrong clock is enough for that.
 
-// stored is what a disk has besides its partitions, converted to this node's clock.
+// stored is what a pass through the files has read so far, besides the words of the partitions.
 type stored struct {
 	now        snapshot.Clock           // now is the moment of loading, to which all words are converted.
 	id         uint64                   // id is the ID of the snapshot, or noSnapshot if there is none.
 	words      []int                    // words has the number of words of each partition in the snapshot.
-	visit      func(delta *merge.Delta) // visit is called with each record, in order.
+	visit      func(delta *merge.Delta) // visit is called with each delta, in order.
 	gaps       int                      // gaps is the number of damaged places in the change log so far.
 	memberIDs  []uint32                 // memberIDs has the members at the last write. It is nil if the files have only words.
-	rosterJSON []byte                   // rosterJSON is the JSON of the last rosterFrame, or nil if there was none.
+	rosterJSON []byte                   // rosterJSON is the content of the last rosterFrame, or nil if there was none.
 	begun      snapshot.Clock           // begun is when the snapshot began. It is zero without a snapshot.
 	saved      snapshot.Clock           // saved is when the files were last written.
 	text       string                   // text is the latest text, with the blocks and the note.
 	textAt     snapshot.Clock           // textAt is when text was saved. It is zero if the files have no text.
 }
 
-// Load loads a snapshot and its change log, less the time that has passed since they were saved. Call it
-// before the cluster opens. Of a damaged change log it loads the intact part, and keeps a copy in path.changes.damaged.
+// Load loads a snapshot and its change log, and ages the counts by the time that has passed since they were saved. Call it before
+// the cluster opens. Of a damaged change log it loads the intact part, and keeps a copy in path.changes.damaged.
 //
 // After an error nothing is loaded, and partitions of which no other node has a copy count as lost. That does not apply to
 // a first start, for which the error is that there is no file. Files of another hash key that have no counts and no blocks
@@ -92,7 +92,8 @@ func (d *Disk) loadFiles(path string) (snapshot.Info, error) {
 	}
 	repeated := 0
 	s.visit = func(delta *merge.Delta) {
-		repeated += delta.Lineage.Words() + len(delta.Lineage.Folded.Versions) // each start adds a version, of about a word's size
+		// Each start adds a folded version, which takes about as much space as a word.
+		repeated += delta.Lineage.Words() + len(delta.Lineage.Folded.Versions)
 		if delta.Replaces {
 			repeated += len(delta.Words)
 		}
@@ -137,7 +138,8 @@ func (d *Disk) loadFiles(path string) (snapshot.Info, error) {
 	return info, nil
 }
 
-// checkSnapshot counts the words of a snapshot, reads all else, and returns the records of its trailer.
+// checkSnapshot verifies a snapshot, and counts its words without keeping them. It notes the text, the times and the ID in s, and
+// returns the deltas of the trailer.
 func (s *stored) checkSnapshot(path string, origin snapshot.Origin) (deltas []merge.Delta, err error) {
 	s.words = make([]int, ring.Partitions)
 	info, trailer, err := snapshot.LoadWithTrailer(path, origin, s.now, func(e snapshot.Entry) { s.words[e.Partition%ring.Partitions]++ })
@@ -160,6 +162,7 @@ func (s *stored) checkSnapshot(path string, origin snapshot.Origin) (deltas []me
 	return deltas, nil
 }
 
+// addFrame reads a frame of the change log, or counts a gap.
 func (s *stored) addFrame(kind changelog.Kind, frame []byte) error {
 	if kind == changelog.Gap {
 		s.gaps++
@@ -170,13 +173,14 @@ func (s *stored) addFrame(kind changelog.Kind, frame []byte) error {
 	if err != nil {
 		return err
 	}
-	if s.gaps > 0 && clock.Wall <= s.begun.Wall { // the frames of an earlier snapshot may begin in the gap
+	// The gap may hide this snapshot's mark, so frames from before the snapshot may follow it.
+	if s.gaps > 0 && clock.Wall <= s.begun.Wall {
 		return nil
 	}
 	return s.add(kind, clock, frame[n:])
 }
 
-// add adds a roster, and the records or the text after it.
+// add reads the member IDs in b, and the content of the given kind that follows them.
 func (s *stored) add(kind changelog.Kind, clock snapshot.Clock, b []byte) (err error) {
 	if s.memberIDs, b, err = merge.DecodeMembers(b); err != nil {
 		return err
@@ -202,7 +206,7 @@ func (s *stored) add(kind changelog.Kind, clock snapshot.Clock, b []byte) (err e
 
 // parseText returns the blocks and the note.
 func (s *stored) parseText() (blocked []blocks.Entry, note string, err error) {
-	if s.textAt == (snapshot.Clock{}) { // there is only a change log
+	if s.textAt == (snapshot.Clock{}) { // There is only a change log, without a text.
 		return nil, "", nil
 	}
 	return membership.ParseText(s.text, s.textAt, s.now)
@@ -213,7 +217,7 @@ type loader struct {
 	*Disk
 	stored   stored
 	passed   time.Duration // passed is the time since the files were last written.
-	replayed bool          // replayed is true once a record has been applied to a partition.
+	replayed bool          // replayed is true once a delta has been applied to a partition.
 }
 
 func (l *loader) loadSnapshot(path string, trailer []merge.Delta) error {
@@ -224,7 +228,7 @@ func (l *loader) loadSnapshot(path string, trailer []merge.Delta) error {
 	store := func(p *holder.Partition) { p.Restore(entry.Fingerprint, entry.Word, l.stored.now.Deciding) }
 	_, err := snapshot.Load(path, l.local.Origin, l.stored.now, func(e snapshot.Entry) {
 		entry = e
-		l.node.With(e.Partition%ring.Partitions, store) // a failing disk may now return other bytes
+		l.node.With(e.Partition%ring.Partitions, store) // A failing disk may return other bytes than at the check.
 	})
 	if err != nil {
 		return err
@@ -235,10 +239,12 @@ func (l *loader) loadSnapshot(path string, trailer []merge.Delta) error {
 	return nil
 }
 
+// loadChanges replays the change log. After a gap, a partition stays at its version from before the gap until a delta replaces it
+// as a whole, see [merge.Delta.FollowGap].
 func (l *loader) loadChanges(path string) error {
 	s := stored{now: l.stored.now, begun: l.stored.begun}
 	at, passed := s.now.Deciding, l.passed
-	var atGap map[uint32]merge.Lineage // of the partitions that may lack records
+	var atGap map[uint32]merge.Lineage // atGap has that version's lineage for each partition that may lack deltas.
 	gaps := 0
 	s.visit = func(delta *merge.Delta) {
 		if s.gaps > gaps {
@@ -269,7 +275,7 @@ func (l *loader) undo() {
 	}
 }
 
-// finish returns the number of words that the partitions have.
+// finish ends the replay, makes the node await the members of its disk, and returns the number of words that the partitions have.
 func (l *loader) finish() (words int) {
 	s := &l.stored
 	for number := range uint32(ring.Partitions) {
@@ -287,7 +293,7 @@ func (l *loader) finish() (words int) {
 	return words
 }
 
-// lineages returns the lineage of every partition. It is unknown for those without a copy.
+// lineages returns the lineage of every partition. It is the zero Lineage for a partition without a copy.
 func (d *Disk) lineages(at int64) map[uint32]merge.Lineage {
 	all := make(map[uint32]merge.Lineage, ring.Partitions)
 	for i := range uint32(ring.Partitions) {
@@ -299,8 +305,8 @@ func (d *Disk) lineages(at int64) map[uint32]merge.Lineage {
 	return all
 }
 
-// savedRoster returns the roll of a disk. A snapshot without its change log has only the roster, as does a change log
-// without a rosterFrame.
+// savedRoster returns the roster that the files have. A snapshot without its change log has only the IDs of the members, as does
+// a change log without a rosterFrame.
 func (s *stored) savedRoster() (saved roster.Saved) {
 	if json.Unmarshal(s.rosterJSON, &saved) != nil {
 		return roster.Saved{Unnamed: s.memberIDs}

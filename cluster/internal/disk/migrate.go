@@ -2,7 +2,7 @@ package disk
 
 import "weir/cluster/snapshot"
 
-// The snapshots of releases up to 0.3 have only words: no trailer, and so no ID, roster or lineages.
+// The snapshots of releases up to 0.3 have only words: no trailer, and so no ID, members or lineages.
 
 // idWithoutTrailer returns the ID by which a change log continues such a snapshot.
 func idWithoutTrailer(saved snapshot.Clock) uint64 {

@@ -16,20 +16,20 @@ import (
 	"weir/ring"
 )
 
-// The trailer of a snapshot has its ID in 8 bytes, the roster, and records with the lineage of each partition and
-// with its local decisions.
+// The trailer of a snapshot has the snapshot's ID in 8 bytes, and the IDs of all members. Deltas follow, with the lineage of each
+// partition and with its local decisions.
 
 // Save writes a snapshot with a note, which [Disk.Load] returns. It returns the number of words. It cuts the note
 // where blocks and note together exceed [snapshot.MaxText].
 func (d *Disk) Save(path, note string) (int, error) { return d.save(path, note, func() {}) }
 
-// save calls finishing when it has read all partitions, before it replaces the old file.
+// save does the work of Save. It calls finishing when it has read all partitions, before it replaces the old file.
 func (d *Disk) save(path, note string, finishing func()) (int, error) {
 	d.snapshotting <- struct{}{}
 	defer func() { <-d.snapshotting }()
 	n, err := d.writeSnapshot(path, note, finishing)
 	if err != nil {
-		_ = d.SaveChanges() // they may still fit, and a node that stops has no other chance
+		_ = d.SaveChanges() // The changes may still fit, and a node that stops has no other chance.
 	}
 	return n, err
 }
@@ -56,35 +56,36 @@ func (d *Disk) writeSnapshot(path, note string, finishing func()) (int, error) {
 	return n + deltas.aloneWords, nil
 }
 
-// trailerDeltas has the records of a trailer until the words are written. It keeps them encoded: while a node is missing,
-// the copies of all journals would take over 50 MB.
+// trailerDeltas keeps the deltas of a trailer until the words are written. It keeps them encoded: while a node is missing, copies
+// of all journals would take over 50 MB.
 type trailerDeltas struct {
 	encoded    [][]byte
-	aloneWords int // aloneWords is the number of words in the records of local decisions.
+	aloneWords int // aloneWords is the number of words in the deltas of local decisions.
 }
 
 func (t *trailerDeltas) add(delta merge.Delta) {
-	t.encoded = append(t.encoded, bytes.Clone(delta.Append(nil))) // without spare capacity
+	t.encoded = append(t.encoded, bytes.Clone(delta.Append(nil))) // Clone drops the spare capacity.
 	if delta.Alone {
 		t.aloneWords += delta.Lineage.Words()
 	}
 }
 
-// entries returns the words of all partitions, and collects the records that go with them.
+// entries returns an iterator over the words of all partitions, which also collects their deltas for the trailer.
 func (d *Disk) entries(at int64, deltas *trailerDeltas) iter.Seq[snapshot.Entry] {
 	return func(yield func(snapshot.Entry) bool) {
 		*deltas = trailerDeltas{}
 		var pacer fair.Pacer
 		asked := d.node.Requests()
 		for i := range uint32(ring.Partitions) {
-			if now := d.node.Requests(); now != asked { // a node that stops has no requests, and little time
+			// Yield the CPU only while requests arrive. A node that stops has no requests, and little time.
+			if now := d.node.Requests(); now != asked {
 				asked = now
 				pacer.Rest()
 			}
 			var delta, alone merge.Delta
 			var ok, decidedAlone bool
 			d.node.With(i, func(p *holder.Partition) {
-				delta, ok = p.Whole(at) // a copy, so that no decision waits for the disk
+				delta, ok = p.Whole(at) // This is a copy, so that no decision waits for the disk.
 				alone, decidedAlone = p.LocalDelta()
 			})
 			if ok && delta.Lineage.Known() {
@@ -116,14 +117,14 @@ func (d *Disk) noteSaved(clock snapshot.Clock) { d.saved.Store(clock.Wall) }
 // changes in between.
 const snapshotRate = 100_000
 
-// Checkpoint is Save for regular calls. While the last snapshot is too large to be written again so
-// soon, and the change log is smaller than two of it, Checkpoint only adds blocks and note to the change log.
+// Checkpoint is Save for periodic calls. It only adds the blocks and the note to the change log while the last snapshot is too
+// large to be written again so soon, and the change log is less than twice its size.
 func (d *Disk) Checkpoint(path, note string) error {
 	if file, err := os.Stat(path); err == nil && d.canPostpone(path, file.Size()) && d.SaveNote(note) == nil {
 		return nil
 	}
 	_, err := d.save(path, note, func() {
-		// A copy that was just deleted here may be on no other disk yet.
+		// A copy that was just deleted here may be on no other disk yet, so keep the old file for a moment.
 		select {
 		case <-time.After(holder.KeepCleared - d.node.SinceCleared()):
 		case <-d.local.Closed:

@@ -16,9 +16,10 @@ import (
 	"weir/shard"
 )
 
-// FILE.estimates has an sketchHead, what [shard.Sketch.Encode] writes, and the CRC-32 of both. All integers are big-endian.
+// sketchHead is the beginning of FILE.estimates, the file with the node's sketch of approximate counts. It is followed by what
+// [shard.Sketch.Encode] writes, and by the CRC-32 of both. All integers are big-endian.
 type sketchHead struct {
-	Magic   [8]byte // its last byte is the version
+	Magic   [8]byte // The last byte of Magic is the version.
 	HashKey uint64
 	At      snapshot.Clock
 }
@@ -32,11 +33,11 @@ func sketchOf(path string) string { return statefiles.Beside(path).Sketch }
 // savedSketch is what a disk knows about FILE.estimates.
 type savedSketch struct {
 	mu      sync.Mutex // mu is held while writing the file. It protects the fields below, except in LoadSketch.
-	bytes   int64      // bytes is the size of the estimates in the file.
+	bytes   int64      // bytes is the size of the sketch in the file.
 	isStale bool       // isStale is true if the last write has failed, or the file could not be loaded.
 }
 
-// SaveSketch writes the estimates if they have changed. Without any, it removes their file.
+// SaveSketch writes the sketch if it has changed. If the sketch is empty, SaveSketch removes its file.
 func (d *Disk) SaveSketch(path string, sketch shard.Sketch) (err error) {
 	saved := &d.sketch
 	saved.mu.Lock()
@@ -67,8 +68,8 @@ func (d *Disk) writeSketch(f *os.File, sketch shard.Sketch) error {
 	return binary.Write(f, binary.BigEndian, sum.Sum32())
 }
 
-// LoadSketch loads the estimates, if there are any under this node's hash key. Call it before the cluster opens. After an
-// error nothing is loaded, and the next save replaces the file.
+// LoadSketch loads the sketch, if there is one under this node's hash key. Call it before the cluster opens. After an error
+// nothing is loaded, and the next save replaces the file.
 func (d *Disk) LoadSketch(path string, sketch shard.Sketch) error {
 	f, err := os.Open(sketchOf(path))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -98,7 +99,7 @@ func (d *Disk) LoadSketch(path string, sketch shard.Sketch) error {
 	return nil
 }
 
-// checkedContent returns a file without the checksum at its end, if that is right.
+// checkedContent verifies the checksum at the end of a file, and returns the content before it.
 func checkedContent(f *os.File) (*io.SectionReader, error) {
 	info, err := f.Stat()
 	if err != nil {

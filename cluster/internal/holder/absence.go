@@ -10,15 +10,18 @@ import (
 	"weir/rpc"
 )
 
-// absence is what a node knows about members that have gone missing with their copies. A break is the loss of a member that may
-// have held partitions, by a failure or the end of a leave. Detector.mu protects an absence. Its times are on the steady clock.
+// absence is what a node knows about members that have gone missing with their copies. A partition without any copy may be new,
+// or may have lost its counts, and only this knowledge distinguishes the two.
+//
+// A break is the loss of a member that may have held partitions, by a failure or the end of a leave. Detector.mu protects an
+// absence. Its times are on the steady clock.
 type absence struct {
 	broken   bool  // broken is true once this node has seen a break, learned of one, or resumed from its disk.
 	brokenAt int64 // brokenAt is the time of the latest break. It is valid only if broken is true.
 	ended    bool  // ended is true once a member's run has vanished from the view, and after Resume or the restore of a backup.
 	deserted bool  // deserted is true if a member has left in good order, and no other member has been active since.
 
-	// awaited has the name hashes of members from before this node's start that it has not seen active since.
+	// awaited has the IDs of members from before this node's start that it has not seen active since.
 	awaited []uint32
 	// awaitUntil is when this node stops waiting for the awaited members.
 	awaitUntil int64
@@ -31,14 +34,15 @@ type absence struct {
 	countEnd int64                // countEnd is when the counts of other nodes will have expired, according to their answers to surveys.
 }
 
-// SetCountsLast sets the function that tells for how long counts may last from now on. A loss of counts is
-// forgotten after that time, by default a minute.
+// SetCountsLast sets the function that returns how long counts may last from now on. A loss of counts is forgotten after that
+// time, which is at least a minute.
 func (d *Detector) SetCountsLast(f func() time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.absence.lasting = f
 }
 
+// countsLast returns how long the cluster's present counts may last, by this node's function and by the answers to its surveys.
 func (d *Detector) countsLast(now int64) time.Duration {
 	d.mu.Lock()
 	a := d.absence
@@ -50,8 +54,8 @@ func (d *Detector) countsLast(now int64) time.Duration {
 	return last
 }
 
-// Resume tells the detector that this node has run before, and last wrote its disk some time ago. roster is the
-// [Detector.MemberIDs] on that disk, or nil if the disk could not be loaded. The detector then awaits the roster's other members.
+// Resume notes that this node has run before, and last wrote its disk some time ago. memberIDs is the result of
+// [Detector.MemberIDs] on that disk, or nil if the disk could not be loaded. The detector then awaits those members.
 func (d *Detector) Resume(now int64, memberIDs []uint32, ago time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -62,7 +66,7 @@ func (d *Detector) Resume(now int64, memberIDs []uint32, ago time.Duration) {
 	d.setMissing(now, d.absence.awaitedAt(now))
 }
 
-// ForgetAwaited stops awaiting a member from before this node's start, and reports whether the node did.
+// ForgetAwaited stops awaiting a member from before this node's start, and reports whether that member was awaited.
 func (d *Detector) ForgetAwaited(now int64, name string) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -89,7 +93,7 @@ func (a *absence) awaitedAt(now int64) []uint32 {
 	return slices.Clone(a.awaited)
 }
 
-// missingMembers returns the members that were failed, silent, slow or awaited at the last beat. Each may have counts
+// missingMembers returns the IDs of the members that were failed, silent, slow or awaited at the last beat. Each may have counts
 // that this node lacks.
 func (d *Detector) missingMembers() []uint32 {
 	if missing := d.missing.Load(); missing != nil {
@@ -98,7 +102,7 @@ func (d *Detector) missingMembers() []uint32 {
 	return nil
 }
 
-// missesMembers reports whether members are missing, or were so lately that their copies may still be on their way.
+// missesMembers reports whether members are missing, or have returned so recently that their copies may still be on their way.
 func (d *Detector) missesMembers() bool { return d.missing.Load() != nil }
 
 // setMissing publishes the missing members. missesMembers stays true for mergeTime after the last one is back. The caller must hold mu.
@@ -113,8 +117,8 @@ func (d *Detector) setMissing(now int64, members []uint32) {
 	d.missing.Store(new(members))
 }
 
-// expectCopies makes missesMembers true for mergeTime, because other members may have counted without this node during its
-// pause. The caller must hold mu.
+// expectCopies makes missesMembers true for mergeTime after a pause of this node, because other members may have counted without
+// it meanwhile. The caller must hold mu.
 func (d *Detector) expectCopies(now int64) {
 	if len(d.members) > 0 {
 		d.absence.copiesDueUntil = now + int64(mergeTime)
@@ -136,8 +140,9 @@ func (a *absence) noteBreak(at int64) {
 	}
 }
 
-// compare notes which members have gone or arrived between two views. The end of a leave counts like a death, because
-// the hand-over may have been cut short. Until then the member answers surveys, so nothing is opened without its counts.
+// compare notes which members have gone or arrived between two views. The end of a leave counts as a break, like a failure,
+// because the handover may have been cut short. The start of a leave does not: the member still answers surveys, so no partition
+// is opened without its counts.
 func (a *absence) compare(now int64, before, after []Member) {
 	for _, old := range before {
 		i := slices.IndexFunc(after, func(m Member) bool { return m.Node == old.Node })
@@ -162,14 +167,14 @@ func (a *absence) compare(now int64, before, after []Member) {
 	}
 }
 
-// noteRestore notes that partitions may have the losses of another cluster.
+// noteRestore notes that a backup was restored. Partitions may now carry the losses of another cluster, so intact must be false.
 func (d *Detector) noteRestore() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.absence.ended = true
 }
 
-// intact reports whether no count can have vanished: every run that any member has known is still there, and has had
+// intact reports whether no count can have vanished: every run that any member has known is still in the cluster, and has had
 // time to offer its copies. A member that seemed dead has then only stalled.
 func (d *Detector) intact(now int64) bool {
 	d.mu.Lock()
@@ -182,6 +187,7 @@ func (d *Detector) intact(now int64) bool {
 	})
 }
 
+// lastBreak returns the time of the latest break. ok is false if this node knows of none.
 func (d *Detector) lastBreak() (at int64, ok bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -213,7 +219,7 @@ func (d *Detector) AwaitsMembers(now int64) bool {
 	return len(d.absence.awaited) > 0 && now < d.absence.awaitUntil
 }
 
-// MemberIDs returns the roster, which is the sorted hashes of the names of all members, including failed and awaited ones.
+// MemberIDs returns the sorted IDs of all members, including this node, failed members and awaited members.
 func (d *Detector) MemberIDs(now int64) []uint32 {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -228,7 +234,7 @@ func (d *Detector) MemberIDs(now int64) []uint32 {
 	return slices.Compact(memberIDs)
 }
 
-// reachesAll reports whether all members of a roster are active and answer.
+// reachesAll reports whether all the given members are active and answer heartbeats.
 func (d *Detector) reachesAll(memberIDs []uint32) bool {
 	reached := []uint32{memberID(d.self)}
 	for _, n := range d.reach.Load().with {
@@ -237,7 +243,7 @@ func (d *Detector) reachesAll(memberIDs []uint32) bool {
 	return !slices.ContainsFunc(memberIDs, func(m uint32) bool { return !slices.Contains(reached, m) })
 }
 
-// isOnlySelf reports whether a roster has this node and no other.
+// isOnlySelf reports whether the list has this node and no other.
 func (d *Detector) isOnlySelf(memberIDs []uint32) bool {
 	return len(memberIDs) == 1 && memberIDs[0] == memberID(d.self)
 }

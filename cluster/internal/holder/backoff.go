@@ -2,14 +2,14 @@ package holder
 
 import "time"
 
-// backOff paces a message that is repeated until it is answered. Each attempt gets twice the time of the last one, so
-// a slow peer can answer one in the end, and gets no more messages for being slow. The zero value is due at once.
+// backOff paces a message that is repeated until it is answered. Each attempt waits twice as long as the previous one, so a slow
+// peer eventually answers in time, and is not sent more messages for being slow. The zero value is due at once.
 type backOff struct {
 	sentAt int64         // sentAt is when the last attempt was made, on the steady clock.
 	wait   time.Duration // wait is how long the answer to that attempt may take. It is 0 before the first attempt.
 }
 
-// maxBackOff suffices for any peer that counts as reachable.
+// maxBackOff is the longest wait between two attempts. Any peer that counts as reachable answers within it.
 const maxBackOff = unreachableAfter
 
 // try reports whether the next attempt is due. If so, the caller must make it.

@@ -6,21 +6,23 @@ import (
 	"weir/rpc"
 )
 
-// This file joins the streams of a partition to the flows of its node.
+// This file connects the streams of a partition (stream.go) to the flows of its node (flow.go). A stream chooses what a batch
+// contains, and the flow to its receiver decides when it may leave.
 
 const (
 	wordBytes    = 18 // wordBytes is the size of a word in a message.
 	messageBytes = 32 // messageBytes is the rough size of a message without its words and its chunk.
 
-	// longestTurn is how long the batches of one copy or lineage may go ahead of other partitions. They get a turn of several
-	// batches because half a copy is of no use.
+	// longestTurn is how long the batches of one copy or lineage may go ahead of other partitions. A turn covers several batches,
+	// because half a copy is of no use.
 	longestTurn = time.Second
 
-	// inexactAfter is the delay from which package rpc makes the words of a batch fuller, to be safe.
+	// inexactAfter is the delay from which package rpc shifts the words of a batch by that delay, so that no count becomes
+	// emptier. The receiver's words are then fuller than the sender's.
 	inexactAfter = time.Second
 )
 
-// isReady reports whether a stream may send: it has no batch in flight, or that seems to be lost.
+// isReady reports whether a stream may send: it has no batch in flight, or that batch seems to be lost.
 func (p *Partition) isReady(s *stream) bool {
 	if s.inFlight == 0 {
 		return true
@@ -35,7 +37,7 @@ func (p *Partition) admit(s *stream, pri priority, continues bool) (bytes int) {
 
 // sendBatch sends the batch that a stream has just made.
 func (p *Partition) sendBatch(s *stream, m rpc.Message, pri priority) {
-	bytes := 1 // empty batches often go unanswered, and must not fill the window
+	bytes := 1 // An empty batch counts as one byte, because such batches often go unanswered and must not fill the window.
 	if content := wordBytes*len(m.Words) + len(m.Stamp.Chunk); content > 0 {
 		bytes = messageBytes + content
 	}
@@ -43,18 +45,20 @@ func (p *Partition) sendBatch(s *stream, m rpc.Message, pri priority) {
 	p.sendMessage(s.to, m)
 }
 
-// free frees the window share of the batch in flight, if number is that batch's.
+// free returns the window share of the batch in flight to its flow, if the answered number is that batch's.
 func (p *Partition) free(s *stream, number uint64) {
 	if s.awaits(number) {
 		p.peers.flows.answer(p.now, s.share, time.Duration(p.now-s.sentAt), p.peers.lateAfter(s.to))
 	}
 }
 
-// acknowledge reports whether an answer confirms the stream's batch in flight.
+// acknowledge handles the answer to a batch, and reports whether it confirms the stream's batch in flight.
 func (p *Partition) acknowledge(s *stream, number uint64) bool {
 	p.free(s, number)
 	isInexact := s.overdue(p.now) && p.now-s.sentAt >= int64(inexactAfter) && s.dirty.sent() > 0
-	if s.awaits(number) && isInexact { // the receiver has hung, and the batch has had no turn to be repeated
+	// The receiver has hung, and the batch has had no turn to be repeated. Its words have arrived inexactly, so they stay dirty
+	// and are sent again.
+	if s.awaits(number) && isInexact {
 		s.learnTimeout(minTimeout, p.now-s.sentAt)
 		s.inFlight = 0
 		return false

@@ -7,14 +7,14 @@ import (
 	"weir/shard"
 )
 
-// keptChanges is the number of fingerprints whose memory a stream keeps for its next batch.
+// keptChanges is the capacity, in fingerprints, that an emptied list keeps for its next batch.
 const keptChanges = 64
 
 // changes is the set of counts that a receiver lacks, by fingerprint. It is a list that may repeat
 // them, because every decision adds to it, and a map would cost several cache misses each time.
 //
-// Counts leave in rounds, so that each gets its turn. A round has all that had changed when it began. It is sorted,
-// which also scatters it over the receiver's table, see [shard.Table.Reserve].
+// Counts are sent in rounds, so that a busy count cannot starve the others. A round has all counts that had changed when it
+// began. It is sorted by fingerprint, which also scatters it over the receiver's table, see [shard.Table.Reserve].
 type changes struct {
 	list  []uint64 // list has the current round, followed by the counts that have changed since the round began.
 	round int      // round is the length of what is left of the round. list[:round] has no repetitions.
@@ -25,6 +25,7 @@ type changes struct {
 	isSeen bool // isSeen is true once unseen has returned the current round.
 }
 
+// add adds a count. It removes repetitions before it grows the list, so the memory is proportional to the size of the set.
 func (c *changes) add(fingerprint uint64) {
 	if len(c.list) == cap(c.list) {
 		n := c.count()
@@ -35,7 +36,7 @@ func (c *changes) add(fingerprint uint64) {
 
 // addAll adds every live count of a table.
 func (c *changes) addAll(t *shard.Table, at int64) {
-	c.list = slices.Grow(c.list, t.Len()) // else each growth would sort it
+	c.list = slices.Grow(c.list, t.Len()) // Grow once, because each growth in add would sort the list.
 	t.Range(at, func(fingerprint uint64, _ leaky.Word) bool {
 		c.add(fingerprint)
 		return true
@@ -49,7 +50,8 @@ func (c *changes) has(fingerprint uint64) bool {
 	return isInRound || slices.Contains(c.list[c.round:], fingerprint)
 }
 
-// unseen returns the counts in the set, but those of a round only once. A long round would otherwise go to the disk again and again.
+// unseen returns the counts in the set, but includes the current round only in the first call. A long round would otherwise go to
+// the disk again and again.
 func (c *changes) unseen() []uint64 {
 	if c.isSeen {
 		return c.list[c.round:]
@@ -68,7 +70,7 @@ func (c *changes) count() int {
 	return len(c.list)
 }
 
-// countUpTo returns the count, but at most limit. It does not sort a list that is known to be that long.
+// countUpTo returns the size of the set, but at most limit. It does not sort a list that is known to be that long.
 func (c *changes) countUpTo(limit int) int {
 	if c.least >= limit {
 		return limit
@@ -78,7 +80,7 @@ func (c *changes) countUpTo(limit int) int {
 
 func (c *changes) exceeds(n int) bool { return c.countUpTo(n+1) > n }
 
-// batch returns up to most counts, and reports whether they begin a round. They replace the batch in flight.
+// batch returns the next batch of at most most counts, and reports whether it begins a round. It replaces the batch in flight.
 func (c *changes) batch(most int) (fingerprints []uint64, begins bool) {
 	if c.round == 0 || !c.exceeds(most) {
 		c.round = 0
@@ -95,7 +97,7 @@ func (c *changes) sent() int { return c.to }
 
 // acknowledge removes the batch in flight. Counts that have changed since their round began stay.
 func (c *changes) acknowledge() {
-	if len(c.list) > 2*c.to { // moving a long list after each batch would take quadratic time
+	if len(c.list) > 2*c.to { // Moving a long list after each batch would take quadratic time.
 		c.list = c.list[c.to:]
 		c.passed += c.to
 	} else {

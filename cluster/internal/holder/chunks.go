@@ -19,18 +19,19 @@ func newLineageChunks(lineage *merge.Lineage, at int64) lineageChunks {
 	return lineageChunks{data: lineage.Append(nil, at), at: at}
 }
 
-// attach puts the next chunk of at most so many bytes into the stamp, and reports whether no other follows. The chunk is
-// empty once the receiver has all.
+// attach puts the next chunk, of at most most bytes, into the stamp, and reports whether it is the last. The chunk is empty once
+// the receiver has the whole lineage.
 func (c *lineageChunks) attach(s *rpc.Stamp, most int) (last bool) {
 	c.end = min(c.offset+min(most, rpc.MaxChunk), len(c.data))
 	s.Clock, s.Size, s.Offset, s.Chunk = leaky.Word(c.at), uint32(len(c.data)), uint32(c.offset), c.data[c.offset:c.end]
 	return c.end == len(c.data)
 }
 
-// assembly is the chunks of a lineage that have arrived.
+// assembly has the chunks of an encoded lineage that have arrived so far.
 type assembly []byte
 
-// add stores a chunk in place of all from its offset on. It returns false if there would be a gap.
+// add stores the stamp's chunk, and discards any bytes behind it. It returns false if the stamp has no lineage, or the chunk
+// would leave a gap.
 func (a *assembly) add(s *rpc.Stamp) bool {
 	if s.Size == 0 || int(s.Offset) > len(*a) {
 		return false
@@ -39,8 +40,10 @@ func (a *assembly) add(s *rpc.Stamp) bool {
 	return true
 }
 
-// decode returns the lineage, given the stamp of the last chunk. A late frame makes counts last longer, which is safe. But
-// its takes and corrections happened when they did, and a merge orders them by those times.
+// decode returns the assembled lineage, given the stamp of the last chunk.
+//
+// Package rpc shifts the instants of a late frame by its delay. That makes counts last longer, which is safe. But a merge orders
+// takes and corrections by their real times, so decode undoes the shift for the journal.
 func (a assembly) decode(s *rpc.Stamp) (merge.Lineage, error) {
 	lineage, err := merge.Decode(a, int64(s.Clock))
 	lineage.Journal.Backdate(s.Late)

@@ -2,10 +2,9 @@ package holder
 
 import "weir/rpc"
 
-// inquiry is the question whether this node still is the holder or the replica. After a pause it
-// does not know: another node may have taken over. So a holder asks its replica before it decides
-// anything, and a replica asks its holder before it takes over. If they get no answer, they ask
-// all nodes.
+// inquiry is the question whether this node still is the holder or the replica. A node that was paused cannot know that, because
+// another node may have taken over. So a holder asks its replica before it decides anything, and a replica asks its holder before
+// it takes over. Without an answer, either one asks all nodes in a survey.
 type inquiry struct {
 	number uint64 // number identifies the open question, and the answer repeats it. It is 0 if no question is open.
 	pauses uint64 // pauses is this node's count of pauses when it asked. A later pause outdates the answer.
@@ -14,7 +13,7 @@ type inquiry struct {
 
 func (i *inquiry) answeredBy(m *rpc.Message) bool { return m.Number == i.number && i.number != 0 }
 
-// inquire asks another node, unless the last question may still be answered, and no pause has outdated it.
+// inquire sends the question to another node, unless the previous question may still be answered and no pause has outdated it.
 func (p *Partition) inquire(to rpc.Node, kind rpc.MessageKind) {
 	i, pauses := &p.inquiry, p.peers.CountPauses(p.now)
 	if i.number == 0 || i.pauses != pauses {
@@ -26,8 +25,8 @@ func (p *Partition) inquire(to rpc.Node, kind rpc.MessageKind) {
 	}
 }
 
-// confirm reports whether this holder can be sure that no other node has taken over. If not, it
-// starts to ask.
+// confirm reports whether this holder can be sure that no other node has taken over. If it cannot, confirm asks the replica, or
+// starts a survey if there is no living replica.
 func (p *Partition) confirm() bool {
 	pauses := p.peers.CountPauses(p.now)
 	successor := p.successor()
@@ -45,7 +44,7 @@ func (p *Partition) confirm() bool {
 	return false
 }
 
-// confirmLease notes that no other node had taken over when this one asked.
+// confirmLease notes that no other node had taken over when this node sent its question, and releases the waiting calls.
 func (p *Partition) confirmLease() {
 	p.inquiry.number = 0
 	p.confirmedAtPause = p.inquiry.pauses
@@ -66,12 +65,14 @@ func (p *Partition) onStillHolder(_ rpc.Node, m *rpc.Message) {
 	}
 }
 
+// onAskStillHolder answers a holder that was paused, or has just accepted a grant. Only a node whose copy follows that holder
+// confirms its lease.
 func (p *Partition) onAskStillHolder(from rpc.Node, m *rpc.Message) {
-	p.onGrantAccepted(from, m) // the question shows that the sender has accepted a grant
+	p.onGrantAccepted(from, m) // The question shows that the sender has accepted any pending grant.
 	sender := claim{m.Epoch, from}
 	switch {
 	case p.role == roleReplica && p.confirmedAtPause != 0 && p.confirmedAtPause != p.peers.CountPauses(p.now):
-		// This node was paused as well and does not know. The holder will ask the others.
+		// This node was paused as well, and cannot know the answer. The holder will ask all nodes.
 	case p.copy.follows && p.holder == from && p.epoch <= m.Epoch:
 		p.sendMessage(from, rpc.Message{Kind: stillHolder, Epoch: m.Epoch, Number: m.Number})
 	case p.claim().beats(sender):
@@ -81,10 +82,9 @@ func (p *Partition) onAskStillHolder(from rpc.Node, m *rpc.Message) {
 	}
 }
 
-// endSurveyAsHolder ends the survey of a holder that was paused. If another node has taken over,
-// this one steps down. If other nodes answered and none of them took over, or if no other node
-// can be reached, it stays the holder. Less than three seconds of silence prove nothing: then it
-// asks again, and decides nothing until it knows.
+// endSurveyAsHolder ends the survey of a holder that was paused. If another node has taken over, this node steps down. It stays
+// the holder if other nodes have answered and none of them has taken over, or if no other node can be reached. Less than three
+// seconds of silence prove nothing, so the survey then goes on, and this node decides nothing meanwhile.
 func (p *Partition) endSurveyAsHolder(s *survey, f *findings) {
 	switch {
 	case !f.holder.node.IsZero() && f.holder.beats(p.claim()):
@@ -111,9 +111,8 @@ func (p *Partition) endSurveyAsHolder(s *survey, f *findings) {
 	p.confirmLease()
 }
 
-// endSurveyAsReplica ends the survey of a replica that was paused. It takes over only if its
-// holder is out of reach, all others have answered, and none of them is the holder or a replica
-// as new as this one.
+// endSurveyAsReplica ends the survey of a replica that was paused. The replica takes over only if its holder is out of reach, all
+// other nodes have answered, and none of them is the holder or a replica with at least this epoch.
 func (p *Partition) endSurveyAsReplica(s *survey, f *findings) {
 	holderFound := !f.holder.node.IsZero() && (f.holder.node == p.holder || f.holder.beats(p.claim()))
 	replicaFound := !f.replica.node.IsZero() && f.replica.epoch >= p.epoch
@@ -124,7 +123,7 @@ func (p *Partition) endSurveyAsReplica(s *survey, f *findings) {
 		if holderFound {
 			p.learnHolder(claim{max(p.epoch, f.holder.epoch), f.holder.node})
 		} else {
-			p.demote() // so a holder that returns learns that it has no replica
+			p.demote() // A holder that returns then learns that it has no replica.
 			p.suggested, p.suggestedAt = f.replica.node, p.now
 			p.suggest(f, s)
 		}

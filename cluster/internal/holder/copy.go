@@ -7,10 +7,11 @@ import (
 )
 
 const (
-	checkReplica = 5 * time.Second // how often a replica asks whether it is still needed
-	// checkCopy is how often other copies ask, because they should not last.
+	checkReplica = 5 * time.Second // checkReplica is how often a replica asks whether its copy is still needed.
+	// checkCopy is how often other copies ask. It is shorter, because such copies should be dropped soon.
 	checkCopy = 600 * time.Millisecond
-	// newsLifetime is the age at which news about the holder is ignored. A holder that is not the owner makes offers more often.
+	// newsLifetime is how long a node trusts what it has learned about the holder before it searches again. A holder that is not
+	// the owner offers the lease more often than that.
 	newsLifetime = 300 * time.Millisecond
 )
 
@@ -28,13 +29,14 @@ type copyState struct {
 	staged     []rpc.Word // staged has the words that belong to that lineage. They reach the table only together with it.
 }
 
-// maintainCopy does everything that is due while another node is the holder, or none is.
+// maintainCopy does the periodic work of a node without the lease. It takes over from a dead holder, offers its copy for a merge,
+// searches for the holder if it is the owner, and asks whether its copy is still needed.
 func (p *Partition) maintainCopy() {
 	c := &p.copy
 	holderGone := !p.holder.IsZero() && p.gone(p.holder)
 	if p.role == roleReplica {
 		if p.peers.unreachable(p.holder) {
-			p.confirmedAtPause = 0 // the holder has another replica by now
+			p.confirmedAtPause = 0 // The holder has probably chosen another replica by now.
 		}
 		if holderGone {
 			p.takeOver()
@@ -69,8 +71,8 @@ func (p *Partition) maintainCopy() {
 	}
 }
 
-// waitsInLine reports whether the rest of this copy, or of its merge, probably just waits for its turn. On a narrow link
-// hundreds of partitions wait like that, and their questions about the holder would fill the link.
+// waitsInLine reports whether the rest of this copy, or of its offer, is probably just waiting for the send window. On a narrow
+// link hundreds of partitions wait like that, and their questions about the holder would fill the link.
 func (p *Partition) waitsInLine() bool {
 	c := &p.copy
 	isCopied := c.follows && c.partial
@@ -81,8 +83,8 @@ func (p *Partition) waitsInLine() bool {
 	return p.now-c.checkedAt < int64(checkReplica) && !p.peers.Silent(p.now, p.holder)
 }
 
-// askNeeded asks the holder, or the owner if that should know better, whether this copy is
-// still needed.
+// askNeeded asks the holder whether this copy is still needed. It asks the owner instead if the holder is unknown or gone, or an
+// offer is under way.
 func (p *Partition) askNeeded(holderGone bool) {
 	to := p.holder
 	owner, _ := p.peers.Placement().assigned(p.id)
@@ -94,9 +96,9 @@ func (p *Partition) askNeeded(holderGone bool) {
 	}
 }
 
-// accepts reports whether the sender of the message is the holder, as far as this node knows.
-// If not, accepts names the holder to the sender. If this node has the lease and the sender's
-// claim is better, this node steps down.
+// accepts reports whether the sender of the message is the holder, as far as this node knows. A sender with a worse claim is sent
+// the name of the holder. If the sender's claim is better and this node has the lease, this node steps down, and accepts returns
+// false.
 func (p *Partition) accepts(from rpc.Node, m *rpc.Message) bool {
 	sender := claim{m.Epoch, from}
 	switch {
@@ -120,8 +122,8 @@ func (p *Partition) accepts(from rpc.Node, m *rpc.Message) bool {
 	return true
 }
 
-// nameHolder names the holder to another node. The kind is notHolder if that node wrongly
-// believes that it is the holder itself, else currentHolder.
+// nameHolder sends the name of the known holder to another node. The kind is notHolder if that node wrongly believes that it is
+// the holder itself, and currentHolder otherwise.
 func (p *Partition) nameHolder(to rpc.Node, kind rpc.MessageKind) {
 	m := rpc.Message{Kind: kind, Epoch: p.epoch, Node: p.holder}
 	if p.holder.IsZero() || p.gone(p.holder) {
@@ -130,17 +132,19 @@ func (p *Partition) nameHolder(to rpc.Node, kind rpc.MessageKind) {
 	p.sendMessage(to, m)
 }
 
+// onUpdate stores a batch of the holder. If this node has changes that the holder may lack, it offers them first, because the
+// update would overwrite them.
 func (p *Partition) onUpdate(from rpc.Node, m *rpc.Message) {
 	if !p.accepts(from, m) {
 		return
 	}
 	if p.copy.merging.exists() {
-		return // the holder repeats the update after the merge
+		return // The holder repeats the update after the merge.
 	}
 	before, wasReplica := p.holder, p.role == roleReplica
 	p.setHolder(claim{m.Epoch, from})
 	if wasReplica && before != from {
-		p.nameHolder(before, notHolder) // otherwise it would notice only at its next update
+		p.nameHolder(before, notHolder) // The former holder would otherwise notice only at its next update.
 	}
 	switch {
 	case p.copy.restored, m.Number > p.received && m.Flags&flagNewCopy != 0 && p.mustOffer(m):
@@ -172,13 +176,15 @@ func (p *Partition) onUpdate(from rpc.Node, m *rpc.Message) {
 	p.sendMessage(from, reply)
 }
 
+// onRevokeReplica gives up the right to take over, and confirms that to the holder. The copy stays.
 func (p *Partition) onRevokeReplica(from rpc.Node, m *rpc.Message) {
 	if p.hasLease() {
 		p.nameHolder(from, notHolder)
 		return
 	}
 	if p.role != roleNone && p.holder == from {
-		if m.Epoch < p.epoch || m.Number <= p.copy.replicaBy { // it was made the replica again since
+		// The revocation is outdated: this node has become the replica again.
+		if m.Epoch < p.epoch || m.Number <= p.copy.replicaBy {
 			return
 		}
 		p.become(roleCopy)
@@ -187,6 +193,7 @@ func (p *Partition) onRevokeReplica(from rpc.Node, m *rpc.Message) {
 	p.sendMessage(from, rpc.Message{Kind: replicaRevoked, Epoch: m.Epoch, Number: m.Number})
 }
 
+// onDropCopy deletes this node's copy at the holder's order, unless the copy may have changes that the holder has not merged.
 func (p *Partition) onDropCopy(from rpc.Node, m *rpc.Message) {
 	sender := claim{m.Epoch, from}
 	switch {
@@ -210,11 +217,13 @@ func (p *Partition) drop() {
 	p.clear()
 }
 
+// onNotHolder handles the claim that another node is the holder. This node steps down if that claim is better. If the named
+// holder is gone, this node outbids its epoch instead.
 func (p *Partition) onNotHolder(from rpc.Node, m *rpc.Message) {
 	named := claim{m.Epoch, m.Node}
 	switch {
 	case m.Node == p.peers.self:
-		if p.role == roleHolder { // the sender knows this holder by a higher epoch
+		if p.role == roleHolder { // The sender knows this holder by a higher epoch.
 			p.epoch = max(p.epoch, m.Epoch)
 		}
 	case !p.hasLease():
@@ -229,6 +238,7 @@ func (p *Partition) onNotHolder(from rpc.Node, m *rpc.Message) {
 	}
 }
 
+// onCurrentHolder handles news of the holder, which may also answer a replica's inquiry.
 func (p *Partition) onCurrentHolder(from rpc.Node, m *rpc.Message) {
 	named := claim{m.Epoch, m.Node}
 	switch {

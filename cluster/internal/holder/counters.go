@@ -7,22 +7,22 @@ import (
 	"weir/leaky"
 )
 
-// NeedsZone reports whether the counter of a period in a zone is missing under the check's fingerprint, or
-// could expire before the period ends for a node with another zone database.
+// NeedsZone reports whether a check of a period in a time zone needs Locate and KeepZoned. It does if its counter is missing
+// under the check's fingerprint, or could expire before the period ends for a node with another zone database.
 func (p *Partition) NeedsZone(check *leaky.Check, at int64) bool {
 	return check.Zoned.End != 0 && !check.Rule.IsSubMinutePeriod() &&
 		leaky.TallyExpiry(p.table.Get(check.Fingerprint)) < zonedExpiry(check, at)
 }
 
-// zonedSlack saves prolonging a counter again for each node whose clock differs a little.
+// zonedSlack is added to a prolonged expiry, so that a node whose clock differs a little need not prolong the counter again.
 const zonedSlack = int64(time.Minute)
 
 func zonedExpiry(check *leaky.Check, at int64) int64 {
 	return at + int64(check.Rule.Interval()+leaky.ZoneError)
 }
 
-// Locate returns the checks, directed to the counters that were begun under other zone databases, if there
-// are any. It does not change its argument.
+// Locate redirects checks to counters that nodes with other time zone databases have begun for the same period. Such a node
+// computes another end of the period, and so another fingerprint. Locate returns the checks, and does not change its argument.
 func (p *Partition) Locate(checks []leaky.Check, at int64) []leaky.Check {
 	counts := func(fingerprint uint64) bool { return !leaky.Expired(p.table.Get(fingerprint), at) }
 	located := checks
@@ -39,8 +39,8 @@ func (p *Partition) Locate(checks []leaky.Check, at int64) []leaky.Check {
 	return located
 }
 
-// KeepZoned makes the counter of a located check outlast its period under any zone database. No decision
-// may run at the same time.
+// KeepZoned prolongs the counter of a check that Locate has returned, so that it outlasts its period under any zone database. No
+// decision may run at the same time.
 func (p *Partition) KeepZoned(check *leaky.Check, at int64) {
 	if w := p.table.Get(check.Fingerprint); leaky.IsTally(w) && p.NeedsZone(check, at) {
 		p.table.Set(check.Fingerprint, leaky.Word(leaky.NewTally(leaky.TallyUnits(w), zonedExpiry(check, at)+zonedSlack)), at)
@@ -48,7 +48,8 @@ func (p *Partition) KeepZoned(check *leaky.Check, at int64) {
 	}
 }
 
-// Prolong makes the counters that expire between two instants last until the second. It applies to any copy.
+// Prolong makes the counters that expire between first and until last until the latter. It works in any role, and includes the
+// local table.
 func (p *Partition) Prolong(first, until, at int64) {
 	for _, table := range p.Tables() {
 		for _, w := range words(table, min(at, first), func(_ uint64, w leaky.Word) bool {
@@ -64,10 +65,11 @@ func (p *Partition) Prolong(first, until, at int64) {
 	}
 }
 
-// dropEarlier drops the old counters of a brief period after a decision has begun a new one. A period is brief if its counters
-// outlive many later ones. dropEarlier leaves two, for nodes whose clocks are behind. The caller must hold changing.
+// dropEarlier drops the old counters of a period below a minute, after a decision has begun a new counter. Such counters would
+// outlive many later periods, and waste capacity. dropEarlier leaves the last two, for nodes whose clocks are behind. The caller
+// must hold changing.
 func (p *Partition) dropEarlier(check *leaky.Check, at int64) {
-	const kept, searched = 2, 12 // a caller with longer pauses leaves few counters
+	const kept, searched = 2, 12 // A caller with longer pauses than that leaves few counters anyway.
 	if check.Zoned.End == 0 || !check.Rule.IsSubMinutePeriod() {
 		return
 	}

@@ -7,8 +7,8 @@ import (
 	"weir/shard"
 )
 
-// Apply applies an action to a count, and marks what changes for the replica, the disk and the lineage. Route must
-// have returned [Decide] for the check, or Decides true.
+// Apply applies an action to a count, and notes the changed words for the replica, the disk and the lineage. Call it only after
+// Route has returned [Decide], or Decides has returned true.
 //
 // Calls may run at the same time as far as [shard.Table.Apply] allows, unless the action gives units back. The caller
 // of such an action usually waits until the replica has the change, see ReplicaHas.
@@ -16,8 +16,8 @@ func (p *Partition) Apply(action leaky.Action, check *leaky.Check, at int64) lea
 	return p.apply(action, check, at, false)
 }
 
-// apply does the work of Apply. The compiler inlines Apply, so an undisturbed take needs no further call. noting says that
-// applyAndNote is the caller.
+// apply does the work of Apply. The compiler inlines Apply, so the usual take needs no further call. noting is true if
+// applyAndNote is the caller, and prevents an endless recursion.
 func (p *Partition) apply(action leaky.Action, check *leaky.Check, at int64, noting bool) leaky.Result {
 	unusual := action.GivesBack() || p.disturbed()
 	if unusual && !noting && p.journals(action, check, at) {
@@ -30,7 +30,7 @@ func (p *Partition) apply(action leaky.Action, check *leaky.Check, at int64, not
 	res := p.table.Apply(action, check, at, func(fingerprint uint64) {
 		var units int64
 		if !changed {
-			units = min(check.Cost, math.MaxUint32) // so that the sum cannot overflow
+			units = min(check.Cost, math.MaxUint32) // The bound keeps the sum of admitted units from overflowing.
 		}
 		changed = true
 		p.changing.Lock()
@@ -70,7 +70,7 @@ func (p *Partition) giveBack(action leaky.Action, check *leaky.Check, at int64) 
 		p.noteLowered(check.Fingerprint)
 	}
 	if changed && check.NeedsPartition() && !p.lease.uncopied.release(action, check) {
-		p.change(check.Fingerprint, 0, false) // it stands for the other words in ReplicaHas
+		p.change(check.Fingerprint, 0, false) // ReplicaHas looks only at this word, so it must stand for the others.
 	}
 	if full(check, res) && !check.UsesTurns() {
 		return p.withExcess(action, check, res)
@@ -79,18 +79,18 @@ func (p *Partition) giveBack(action leaky.Action, check *leaky.Check, at int64) 
 }
 
 // begins reports whether a take or a charge that has changed a counter was the counter's first. With NoCapacity, the counter has
-// begun from an estimate.
+// begun from an approximate count.
 func begins(check *leaky.Check, res leaky.Result) bool {
 	return (check.Rule.Used(res) == check.Cost || res.NoCapacity) && check.Rule.Traits().OneTally()
 }
 
-// full reports whether a count with this result holds at least its whole limit.
+// full reports whether the result shows a count that holds at least its whole limit.
 func full(check *leaky.Check, res leaky.Result) bool {
 	return res.Remaining == 0 && int64(res.ResetAfter) >= check.Rule.Limit()*int64(check.Rule.Interval())
 }
 
-// withExcess adds a debt that a former rule has left to the delays of a result. It reads the clock
-// again, because at an earlier instant a concurrent take looks like such a debt.
+// withExcess lengthens the waits in the result of a full count by the debt that a former rule has left. It reads the clock again,
+// because at an earlier instant a concurrent take would look like such a debt.
 func (p *Partition) withExcess(action leaky.Action, check *leaky.Check, res leaky.Result) leaky.Result {
 	word, now := p.table.Get(check.Fingerprint), p.clock()
 	excess := check.Rule.Excess(word, now)
@@ -98,7 +98,7 @@ func (p *Partition) withExcess(action leaky.Action, check *leaky.Check, res leak
 	if excess == 0 || res.RetryAfter == 0 {
 		return res
 	}
-	own := check.Rule.Peek(word, now, check.Cost) // the result's wait may be that of a penalty
+	own := check.Rule.Peek(word, now, check.Cost) // The wait in res may come from a penalty, so compute the count's own.
 	if action.Adjusts() {
 		own = check.Rule.Balance(word, now)
 	}
@@ -116,15 +116,15 @@ func (p *Partition) empty(fingerprint uint64, at int64) {
 	}
 }
 
-// NeedsFormer reports whether the check's count is empty, and the count under its former
+// NeedsFormer reports whether a policy edit has left units behind: the check's count is empty, and its count under the former
 // window is not.
 func (p *Partition) NeedsFormer(check *leaky.Check, at int64) bool {
 	return check.Former.Window != 0 && check.Rule.Traits().Carries &&
 		!leaky.Expired(p.table.Get(check.Former.Fingerprint), at) && leaky.Expired(p.table.Get(check.Fingerprint), at)
 }
 
-// MoveFormer moves the used share of the former count to the check's count, if NeedsFormer. A
-// mere copy would return each time the new count has drained.
+// MoveFormer moves the used fraction of the former count to the check's count, if NeedsFormer is true. It empties the former
+// count, or its units would return each time the new count has drained.
 func (p *Partition) MoveFormer(check *leaky.Check, at int64) {
 	if !p.NeedsFormer(check, at) {
 		return
@@ -135,13 +135,14 @@ func (p *Partition) MoveFormer(check *leaky.Check, at int64) {
 	p.empty(former.Fingerprint, at)
 }
 
-// change marks a changed count for sending to the replica, and if save is set also to the disk.
+// change notes a changed word for the copies, and for the disk if save is true. units is how many units the change has admitted.
+// The caller must hold changing, or have exclusive access to the partition.
 func (p *Partition) change(fingerprint uint64, units int64, save bool) {
 	p.lineage.Head.Number++
 	if save && p.logged {
 		p.unsaved.add(fingerprint)
 	}
-	now := p.peers.lastTick.Load() // up to a beat late, which matters only to Status.Lag
+	now := p.peers.lastTick.Load() // This is up to a beat old, which matters only to Status.Lag.
 	p.lease.replica.change(fingerprint, units, now)
 	if p.lease.next.exists() {
 		p.lease.next.change(fingerprint, units, now)

@@ -82,7 +82,7 @@
 //
 // If all nodes hang and resume seconds apart, many of the charges of that time may be lost. A resumed holder's first
 // answer is degraded if no other node has replied. A node discards calls that a split has held back for two seconds.
-// Nodes look for missing nodes every one to two seconds. The release of a slot that the replica has not heard of yet is
+// Nodes look for missing nodes every one to two seconds. The release of a slot that the replica does not have yet is
 // answered at once.
 //
 // # Invariants
@@ -114,6 +114,19 @@
 // ([Status].Admitted), so counts may admit that much again. During a network split, each side
 // may admit the whole limit. If the holder and the replica are lost together, counts start empty
 // until one of them returns with its disk.
+//
+// # Terms
+//
+//	run             one life of a node's process. A restart begins a new run with another boot number
+//	owner           the node to which the view assigns a partition. It becomes the holder as soon as it can
+//	copy            a partition's counts at a node without the lease. Only the replica's copy may take over
+//	word            the 64 bits of a count: an instant, or a tally with a number of units
+//	counter         a count that keeps a number of units, as the kinds period, fixed and rolling do
+//	lineage         the numbered history of a partition's counts, which makes merges exact; see package merge
+//	offer           the transfer of a copy to the holder, which merges it
+//	survey          the question to all nodes which of them has the partition
+//	steady clock    the clock for timeouts, which is never set. Its readings are called now
+//	deciding clock  the clock to which the instants in words refer. Its readings are called at
 //
 // # Reading the code
 //

@@ -8,13 +8,14 @@ import (
 	"weir/rpc"
 )
 
-// Acknowledgements set the pace of replication, as in TCP. The updates, copies and merges of all partitions share one
-// [sendWindow] for each peer. A partition that finds it full waits in line, and makes its batch only when its turn has come.
+// A node may have a thousand partitions to send to one peer. Sent at once, they would fill the link and delay heartbeats and
+// calls. So acknowledgements set the pace, as in TCP. The updates, copies and merges of all partitions use one [sendWindow] for
+// each peer. A partition that finds the window full waits in line, and makes its batch only when its turn has come.
 //
-// Some batches are never answered, as during a merge. But batches to a peer keep their order, so an answer also frees
-// the share of all earlier batches. If none comes, a timeout does. A batch is not repeated before its share is free.
+// Some batches are never answered, for example during a merge. But batches to a peer keep their order, so an answer also frees
+// the shares of all earlier batches. If no answer comes, a timeout frees them. A batch is not repeated before its share is free.
 //
-// Grants travel with the calls, and can overtake batches. So they take no share, and their answers free none.
+// Grants travel on the connection for calls, and can overtake batches. So they take no share, and their answers free none.
 
 // priority says how a batch waits for the window.
 type priority uint8
@@ -25,7 +26,7 @@ const (
 	urgent                  // urgent batches never wait, because a call or a change of role waits for them.
 )
 
-// currentWeight is how many bytes of current batches leave for each of bulk batches, while both wait.
+// currentWeight is how many bytes of current batches leave for each byte of bulk batches, while both kinds wait.
 const currentWeight = 3
 
 // flows has a flow for each peer. It is safe for concurrent use.
@@ -80,6 +81,7 @@ func (fs *flows) keep(isMember func(rpc.Node) bool) {
 	}
 }
 
+// timeoutFor returns the time after which a batch counts as lost, given the round trip without a queue.
 func timeoutFor(trip time.Duration) time.Duration { return min(max(minTimeout, 2*trip), longestWait) }
 
 // request asks for a share of a window.
@@ -105,11 +107,11 @@ func (fs *flows) admit(now int64, to rpc.Node, r request) (bytes int) {
 		return 0
 	}
 	line.leave(r.partition)
-	least := min(size, minWindow/2) // tiny batches would be mostly overhead
+	least := min(size, minWindow/2) // Smaller batches would be mostly overhead.
 	return max(free, size/4, least)
 }
 
-// send notes that a batch leaves.
+// send notes that a batch of that many bytes leaves, and returns its share of the window.
 func (fs *flows) send(now int64, to rpc.Node, bytes int, p priority) share {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
@@ -135,15 +137,15 @@ func (fs *flows) answer(now int64, s share, trip, late time.Duration) {
 	othersQueue := fs.queueBeside(f, now-int64(trip))
 	freed := int(max(s.end-f.freed, 0))
 	f.window.measure(now, sample{trip: trip, load: s.load, took: time.Duration(now - s.since), freed: freed, othersQueue: othersQueue}, late)
-	if freed > 0 { // otherwise it says nothing about the batches that are under way
+	if freed > 0 { // Otherwise the answer shows nothing about the batches that are under way.
 		f.freed = s.end
 		f.quietSince = now
 	}
 	f.timeout = max(timeoutFor(f.window.base), min(2*trip, maxTimeout))
 }
 
-// queueBeside returns the longest queue that the other flows have seen since that time. They may share a link with this one.
-// The caller must hold mu.
+// queueBeside returns the longest queuing delay that the other flows have measured since that time. They may use the same link as
+// f. The caller must hold mu.
 func (fs *flows) queueBeside(f *flow, since int64) (queue time.Duration) {
 	for _, other := range fs.list {
 		if other != f && other.window.answeredAt > since {
@@ -168,8 +170,9 @@ func (fs *flows) isFull(now int64, to rpc.Node) bool {
 	return fs.of(to).free(now, bulk) <= 0
 }
 
-// NextTurn returns a partition that has waited to send a batch, and may do so now. Tick it, and ask again until there
-// is none. Do so after receiving messages, and before other ticks; otherwise replication is slower, and less fair.
+// NextTurn returns a partition that has waited to send a batch, and may do so now. Tick that partition, and call NextTurn again
+// until it returns false. Do this after receiving messages, and before other ticks; otherwise replication is slower, and less
+// fair.
 func (p *Peers) NextTurn(now int64) (partition uint32, ok bool) {
 	p.flows.mu.Lock()
 	defer p.flows.mu.Unlock()
@@ -181,7 +184,8 @@ func (p *Peers) NextTurn(now int64) (partition uint32, ok bool) {
 	return 0, false
 }
 
-// free returns what is left of the window, which may be negative. Copies get their share of the larger window of changes.
+// free returns the unused bytes of the window, which may be negative. Current batches have a larger window than bulk batches.
+// While current batches wait, bulk batches use that window too, or they would never get their turns.
 func (f *flow) free(now int64, p priority) int {
 	f.expire(now)
 	if !f.lines[current].empty() {
@@ -190,7 +194,7 @@ func (f *flow) free(now int64, p priority) int {
 	return f.window.size(now, p) - int(f.sent-f.freed)
 }
 
-// expire gives up on the batches under way if the peer has long answered none.
+// expire counts all batches under way as lost if the peer has answered none for the timeout, and backs the timeout off.
 func (f *flow) expire(now int64) {
 	if f.sent == f.freed || now-f.quietSince < int64(f.timeout) {
 		return
@@ -201,7 +205,7 @@ func (f *flow) expire(now int64) {
 
 func (f *flow) hasWaiting() bool { return !f.lines[current].empty() || !f.lines[bulk].empty() }
 
-// nextLine returns the line whose turn it is. One of them must have a partition.
+// nextLine returns the line whose turn it is. At least one line must have a waiting partition.
 func (f *flow) nextLine() *line {
 	bulkIsDue := f.bulkCredit > 0 && !f.lines[bulk].empty()
 	if bulkIsDue || f.lines[current].empty() {

@@ -16,9 +16,9 @@ type grant struct {
 	sending backOff
 }
 
-// grantDue returns until when a call waits for the answer to the grant. Most calls soon go on to the owner, to find out
-// whether it has failed. If the grant was dropped or has not left yet, they overtake it, and the owner passes them
-// back. Such a call waits for up to a forward timeout.
+// grantDue returns until when a call waits for the answer to the grant. Most calls soon go on to the owner, which shows whether
+// the owner has failed. If the grant was dropped or has not left yet, a call overtakes it, and the owner passes the call back.
+// Such a call waits for up to a forward timeout.
 func (p *Partition) grantDue(c *Call) int64 {
 	if wasPassedOn := c.Hop > 1; wasPassedOn && p.worthAsking(c, p.holder) {
 		return p.grant.madeAt + int64(p.peers.normalLimits.Overdue)
@@ -26,11 +26,12 @@ func (p *Partition) grantDue(c *Call) int64 {
 	return p.grant.madeAt + int64(answerTimeout)
 }
 
-// maxJournalsSent bounds how often a handover waits for the journal, or a busy partition would never move.
+// maxJournalsSent bounds how often a handover waits until the replica has the journal. A busy partition would otherwise never
+// move.
 const maxJournalsSent = 4
 
-// handOver gives the lease to the owner, which is the replica by now, as soon as the owner's own
-// view agrees.
+// handOver grants the lease to the owner, which is the replica by now. It waits until the owner has accepted an offer, this
+// node's lease is confirmed, and the remaining changes fit into the grant. An owner that has just failed must wait for holdOff.
 func (p *Partition) handOver(owner rpc.Node) {
 	l := &p.lease
 	if owner == p.takeover.from && p.now < p.takeover.until {
@@ -61,12 +62,12 @@ func (p *Partition) handOver(owner rpc.Node) {
 	p.epoch++
 	m := p.nextUpdate(s, grantLease, fullBatch)
 	p.grant = grant{m, p.now, firstTry(p.now)}
-	s.share = p.peers.flows.send(p.now, s.to, 0, urgent) // outside the window, see flow.go
+	s.share = p.peers.flows.send(p.now, s.to, 0, urgent) // A grant takes no share of the window, see flow.go.
 	p.sendMessage(s.to, m)
 }
 
-// maintainGrant repeats the grant until it is answered. If the new holder is gone, this node is
-// its replica.
+// maintainGrant repeats the grant until it is answered. If the new holder is gone, this node takes over, because it is that
+// holder's replica.
 func (p *Partition) maintainGrant() {
 	switch {
 	case p.gone(p.holder):
@@ -96,6 +97,7 @@ func (p *Partition) onGrantAccepted(from rpc.Node, m *rpc.Message) {
 	}
 }
 
+// onGrantRefused takes the lease back, in an epoch above that of the refused grant.
 func (p *Partition) onGrantRefused(from rpc.Node, m *rpc.Message) {
 	if !p.grantedTo(from, m) {
 		return
@@ -108,6 +110,7 @@ func (p *Partition) onGrantRefused(from rpc.Node, m *rpc.Message) {
 	p.reroute = true
 }
 
+// onOfferLease accepts the holder's offer if this node is the replica, and its own view makes it the owner.
 func (p *Partition) onOfferLease(from rpc.Node, m *rpc.Message) {
 	if !p.accepts(from, m) {
 		return
@@ -125,6 +128,8 @@ func (p *Partition) onOfferAccepted(from rpc.Node, m *rpc.Message) {
 	}
 }
 
+// onGrantLease makes this node the holder if it is the sender's replica and the owner, and can store the last changes. The sender
+// becomes the replica. A repeated grant gets the same answer again.
 func (p *Partition) onGrantLease(from rpc.Node, m *rpc.Message) {
 	sender := claim{m.Epoch, from}
 	switch {

@@ -34,8 +34,8 @@ func (d *Detector) Health(now int64, n rpc.Node) Health {
 	return h
 }
 
-// HearsAll reports whether no other member is silent, and whether all of them are quick. Failed
-// members count, too: they may only hang. Overload does not extend this limit, because clients ping no later then.
+// HearsAll reports whether no other member is silent, and whether all of them are quick. Failed members count too, because they
+// may only hang. Overload does not extend the silence limit here, because clients do not delay their pings for it.
 func (d *Detector) HearsAll(now int64) (heard, quick bool) {
 	d.CountPauses(now)
 	d.mu.Lock()
@@ -49,7 +49,8 @@ func (d *Detector) HearsAll(now int64) (heard, quick bool) {
 	return heard, quick
 }
 
-// Lag returns the longest round trip of a node that suspects itself, if that lets its calls fail, and otherwise 0.
+// Lag returns the longest round trip to a peer if this node suspects itself, and the delay is long enough to make its calls fail.
+// Otherwise it returns 0.
 func (d *Detector) Lag(now int64) (longest time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -64,8 +65,8 @@ func (d *Detector) Lag(now int64) (longest time.Duration) {
 	return longest
 }
 
-// hasRead reports whether the peer has read all calls that were sent before an instant. Heartbeats
-// share the connection of calls, so the answer to a later one proves it.
+// hasRead reports whether the peer has read all calls that were sent before an instant. Heartbeats use the same connection as
+// calls, so the answer to a later heartbeat proves that.
 func (d *Detector) hasRead(n rpc.Node, before int64) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -2,5 +2,5 @@
 
 package holder
 
-// invariants says whether a partition checks each change of its role.
+// invariants makes a partition check each change of its role. The build tag of that name turns it on.
 const invariants = true

@@ -8,9 +8,12 @@ import (
 	"weir/leaky"
 )
 
-// Another node may add to the same counts while a member is missing, and copies may turn up after a fork. So the holder
-// keeps the [merge.Journal] open then. It goes to the replica and the disk with the whole lineage: at once after a
-// correction that found too few units, and otherwise at a bounded rate.
+// Another node may add to the same counts while a member is missing, and copies may turn up after a fork. A merge must then know
+// the order of takes and corrections, so the holder keeps the [merge.Journal] open.
+//
+// The journal reaches the replica and the disk only with the whole lineage, which is expensive. So it is sent at once only after
+// a correction that found too few units during a failure, or after the reset of a long window. These constants bound the rate of
+// all other copies.
 
 const (
 	journalPace     = 2 * time.Millisecond // journalPace is the pause between two copies of a lineage, for each of its words and entries.
@@ -24,13 +27,13 @@ const (
 	shortestTurn = 10 * entryTurn
 )
 
-// turns lines up the copies of all journals of a node.
+// turns spaces out the journal copies of all partitions of a node. Each copy takes a turn whose length grows with its size.
 type turns struct {
 	mu  sync.Mutex
 	end int64 // end is when the last turn ends, on the steady clock. mu protects it.
 }
 
-// take returns the end of a turn of that length, which follows all earlier ones.
+// take queues a turn of that length behind all earlier turns, and returns its end.
 func (t *turns) take(now int64, length time.Duration) int64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -42,7 +45,7 @@ func (t *turns) take(now int64, length time.Duration) int64 {
 type journaling struct {
 	// unreplicated is true if the journal has entries that the replica and the disk lack.
 	unreplicated bool
-	// dueAt is the earliest time for sharing the journal again, unless that is urgent. 0 means as soon as possible.
+	// dueAt is the earliest time for replicating the journal again, unless that is urgent. 0 means as soon as possible.
 	dueAt int64
 	// turnEnd is the end of the turn that the last copy of the journal took, unless that was urgent. The next copy waits for it.
 	turnEnd int64
@@ -50,7 +53,7 @@ type journaling struct {
 	missedAt int64
 }
 
-// journals reports whether the journal may need the action. Undisturbed counters must get through it quickly.
+// journals reports whether the journal may need the action. It must be quick for the usual action on an undisturbed partition.
 func (p *Partition) journals(action leaky.Action, check *leaky.Check, at int64) bool {
 	switch {
 	case p.disturbed(), action == leaky.Reset:
@@ -61,6 +64,7 @@ func (p *Partition) journals(action leaky.Action, check *leaky.Check, at int64) 
 	return false
 }
 
+// changesCount reports whether the action can change a counter, the only kind of count that the journal covers.
 func changesCount(action leaky.Action, check *leaky.Check) bool {
 	if action == leaky.Peek || !check.Rule.Traits().Counts {
 		return false
@@ -71,8 +75,8 @@ func changesCount(action leaky.Action, check *leaky.Check) bool {
 // disturbed reports whether another node may have changes of this partition: the journal is open, or members are missing.
 func (p *Partition) disturbed() bool { return p.lineage.Journal.IsOpen() || p.peers.missesMembers() }
 
-// applyAndNote applies an action to a counter, and enters it in the journal. An undisturbed holder enters only
-// corrections that find too few units: it may have been replaced a moment ago.
+// applyAndNote applies an action to a counter, and enters it in the journal. An undisturbed holder enters only resets, and
+// refunds that find too few units. It may have been replaced a moment ago, and the new holder may have the other units.
 func (p *Partition) applyAndNote(action leaky.Action, check *leaky.Check, at int64) leaky.Result {
 	p.noting.Lock()
 	defer p.noting.Unlock()
@@ -89,8 +93,8 @@ func (p *Partition) applyAndNote(action leaky.Action, check *leaky.Check, at int
 		return res
 	}
 	p.lineage.Head = next
-	// The caller repeats a reset if this node fails now. Short windows are left out, because some programs reset them
-	// with every login.
+	// If this node fails now, the caller repeats a reset at the replica, so the replica should have the entry at once. Short
+	// windows are left out, because some programs reset them with every login.
 	repeatable := action == leaky.Reset && before.Units() > 0 && check.Rule.Window() >= 24*time.Hour
 	if urgent := overdraws && disturbed; urgent || repeatable {
 		p.replicateJournal()
@@ -100,9 +104,10 @@ func (p *Partition) applyAndNote(action leaky.Action, check *leaky.Check, at int
 	return res
 }
 
-// noteLostReset notes a reset of a count whose units may be lost, unless its window is short.
+// noteLostReset notes a reset in a partition that has lost its counts, so that the reset also applies if they return. It leaves
+// out windows below an hour, and those whose lost units would have returned by now.
 func (p *Partition) noteLostReset(check *leaky.Check, at int64) {
-	if penalty := check.Penalty; penalty != nil { // it may be long whatever the window is
+	if penalty := check.Penalty; penalty != nil { // A penalty may be long, whatever the window is.
 		ended := p.lineage.ResetLost(penalty.End(), false)
 		forgotten := p.lineage.ResetLost(penalty.Repeats(), false)
 		if ended || forgotten {
@@ -118,12 +123,14 @@ func (p *Partition) noteLostReset(check *leaky.Check, at int64) {
 	}
 }
 
-// replicateJournal makes the copies and the disk get the lineage, with its journal. Unlike revised, it does not postpone the fold.
+// replicateJournal has the lineage, with its journal, sent to the copies and written to the disk. Unlike revised, it does not
+// postpone the fold.
 func (p *Partition) replicateJournal() {
 	j := &p.journaling
 	p.unsaved.revised = true
 	if p.sendsLongLineage() {
-		j.unreplicated, j.dueAt = true, 0 // if each correction began it anew, a lineage of several chunks would never arrive
+		// If each correction started the transfer again, a lineage of several chunks would never arrive.
+		j.unreplicated, j.dueAt = true, 0
 		return
 	}
 	p.lineage.Revise()
@@ -134,17 +141,19 @@ func (p *Partition) replicateJournal() {
 	j.unreplicated, j.dueAt = false, p.peers.lastTick.Load()+int64(pause)
 }
 
+// sendsLongLineage reports whether a lineage that takes several batches is on its way to a copy.
 func (p *Partition) sendsLongLineage() bool {
 	return p.lease.replica.chunks.split || p.lease.next.chunks.split
 }
 
-// replicaIsCrowded reports whether a lineage would have to wait for the link, and all later changes with it.
+// replicaIsCrowded reports whether the send window to the replica is full. A lineage would then have to wait, and hold up all
+// later changes.
 func (p *Partition) replicaIsCrowded() bool {
 	replica := &p.lease.replica
 	return replica.exists() && p.peers.flows.isFull(p.now, replica.to)
 }
 
-// maintainJournal opens the journal while members are missing, and shares it when that is due.
+// maintainJournal opens the journal while members are missing, and replicates it when that is due.
 func (p *Partition) maintainJournal() {
 	j, missing := &p.journaling, p.peers.missesMembers()
 	if missing {
@@ -152,7 +161,7 @@ func (p *Partition) maintainJournal() {
 	}
 	switch {
 	case !j.unreplicated, p.sendsLongLineage():
-	case j.dueAt == 0 && p.disturbed(): // it was urgent
+	case j.dueAt == 0 && p.disturbed(): // An urgent copy was postponed.
 		p.replicateJournal()
 	case missing && p.now >= max(j.dueAt, j.turnEnd) && !p.replicaIsCrowded():
 		p.replicateJournal()
@@ -161,14 +170,15 @@ func (p *Partition) maintainJournal() {
 	}
 }
 
-// outdateCopies makes the lineage newer than that of the replica, which may lack entries of the journal. Otherwise a holder
-// that has merged the replica's copy would not want this node's copy.
+// outdateCopies raises the version of a holder that steps down above its replica's, which may lack entries of the journal.
+// Otherwise a new holder that has merged the replica's copy would decline this node's copy.
 func (p *Partition) outdateCopies() {
 	if p.role == roleHolder && p.lineage.Journal.Entries() > 0 {
 		p.lineage.Head.Number++
 	}
 }
 
+// openJournal keeps the journal open until the missing members are back, or the present counts have expired.
 func (p *Partition) openJournal() {
 	p.journaling.missedAt = p.now
 	missing, at := p.peers.missingMembers(), p.clock()
@@ -177,8 +187,8 @@ func (p *Partition) openJournal() {
 	}
 }
 
-// tidyJournal closes the journal once no copy can turn up that it would concern. calm says that the partition's situation,
-// lineage and copies have not changed for foldAfter, and that no offered copy is arriving.
+// tidyJournal closes the journal once no copy can turn up that its entries would concern. stable is true if the partition's
+// situation, lineage and copies have not changed for foldAfter, and no offered copy is arriving.
 func (p *Partition) tidyJournal(stable bool, at int64) {
 	p.maintainJournal()
 	j := &p.lineage.Journal

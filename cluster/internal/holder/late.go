@@ -6,13 +6,13 @@ import (
 	"weir/internal/timing"
 )
 
-// Late is not dead. Linux repeats a lost packet after 200 ms, a CPU limit stops a process for most of 100 ms, and a
-// busy node answers late. A call that is repeated elsewhere then counts twice, and adds load. A takeover from a living
-// node loses units. So a node collects evidence before it acts on a delay.
+// A late peer need not be dead. Linux repeats a lost packet after 200 ms, a CPU limit stops a process for most of 100 ms, and a
+// busy node answers late. A call that is repeated elsewhere then counts twice, and adds load. A takeover from a living node loses
+// units. So a node collects evidence before it acts on a delay.
 //
-// It times the answers to its heartbeats. An answer is late if it took 40 ms, and a timeout if it took 100 ms. But a
-// round trip does not show which end has caused the delay. So the node keeps a state for each peer, and derives its own
-// state from all of them: if most peers are late, the cause is probably here.
+// The node times the answers to its heartbeats. An answer is late if it took 40 ms, and a timeout if it took 100 ms. But a round
+// trip does not show which end has caused the delay. So the node keeps a state for each peer, and derives its own state from all
+// of them: if most peers are late, the cause is probably here.
 //
 //	                   4 late answers in a row,                  4 timeouts, or late for 10 s;
 //	                   over at least 300 ms                      see countsAsTimeout
@@ -50,7 +50,7 @@ const (
 type selfState uint8
 
 const (
-	// selfWell means that a delay is the peer's.
+	// selfWell means that this node works normally, so it blames a delay on the peer.
 	selfWell selfState = iota
 	// selfStalled means that this node has probably just stood still, or is cut off. pause.go has the stalls that it sees itself.
 	selfStalled
@@ -107,7 +107,7 @@ func (d *Detector) noteTrip(now int64, c *contact, trip int64) {
 	if l.showsDelay(now, limits.Slow) {
 		l.lateUntil = now + int64(evidenceFor)
 		l.improved = false
-		if d.assessSelf(now) == selfLate { // the delay is probably this node's, so it must not become chronic
+		if d.assessSelf(now) == selfLate { // The delay is probably this node's, so it must not become chronic.
 			l.since = 0
 		}
 	}
@@ -155,15 +155,15 @@ func (l *lateness) showsDelay(now int64, minLength time.Duration) bool {
 func (d *Detector) countsAsTimeout(now int64, c *contact, timedOut bool) bool {
 	l := &c.lateness
 	switch {
-	case l.state(now) == peerSlow: // it stays slow while it is late, or its partitions would go back and forth
+	case l.state(now) == peerSlow: // A slow peer stays slow while it is late, or its partitions would go back and forth.
 		return true
-	case d.ownState.suspectsItself(): // the delay may be this node's
+	case d.ownState.suspectsItself(): // The delay may be this node's.
 		return false
 	case timedOut:
 		return true
-	case d.replicas == 0: // no node could take over
+	case d.replicas == 0: // No node could take over.
 		return false
-	case c.activity == overloaded: // the load would follow the partitions to the replicas, and return with them
+	case c.activity == overloaded: // The load would follow the partitions to the replicas, and return with them.
 		return false
 	}
 	return l.since != 0 && now-l.since >= int64(timing.Chronic)
@@ -213,7 +213,7 @@ func (d *Detector) assessSelf(now int64) selfState {
 		return selfLate
 	case lateRecently > half:
 		return selfStalled
-	case len(d.living) == 1: // if the only peer does not answer at all, it may as well be that peer that is cut off
+	case len(d.living) == 1: // If the only peer does not answer at all, either node may be the one that is cut off.
 		return selfWell
 	case overdue > half:
 		return selfStalled
@@ -237,7 +237,7 @@ func (d *Detector) reviewSelf(now int64) {
 // SuspectsItself reports whether at the last beat this node itself seemed slow or cut off.
 func (d *Detector) SuspectsItself() bool { return d.suspectsItself.Load() }
 
-// SetOverloaded says whether calls wait long for their turn at this node. Its next heartbeats tell the others.
+// SetOverloaded sets whether calls wait long for their turn at this node. The next heartbeats announce that to the peers.
 func (d *Detector) SetOverloaded(is bool) { d.overloaded.Store(is) }
 
 // limits returns the limits that apply to a peer now. The caller must hold mu.

@@ -37,7 +37,7 @@ func (p *Partition) maintainLease() {
 	p.forgetLost()
 	p.maintainJournal()
 	if p.inquiry.number != 0 && p.now-p.inquiry.sentAt >= int64(p.peers.RelayTimeout()) {
-		p.startSurvey() // a late answer to the inquiry still counts
+		p.startSurvey() // A late answer to the inquiry still counts.
 		if p.role != roleHolder {
 			return
 		}
@@ -54,7 +54,7 @@ func (p *Partition) maintainLease() {
 			p.removeReplica()
 		}
 		p.dropObsolete()
-	case l.replica.to != want || l.replica.revocation != 0: // a revoked replica is built anew
+	case l.replica.to != want || l.replica.revocation != 0: // A revoked replica is built again, like a new one.
 		l.next = newCopy(want)
 		p.markAll(&l.next)
 		p.buildReplica()
@@ -70,8 +70,8 @@ func (p *Partition) maintainLease() {
 	}
 }
 
-// replicaPlace returns the node that should be the replica, or zero if none should, and whether
-// this node is to keep the lease. An unreachable node gets neither the lease nor a copy.
+// replicaPlace returns the node that should be the replica, or zero if none should. owns is true if this node is to keep the
+// lease; otherwise want is the owner, which gets the lease next. An unreachable node gets neither the lease nor a copy.
 func (p *Partition) replicaPlace() (want rpc.Node, owns bool) {
 	owner, replica := p.peers.Placement().assigned(p.id)
 	switch {
@@ -80,7 +80,7 @@ func (p *Partition) replicaPlace() (want rpc.Node, owns bool) {
 	case p.peers.replicas == 0:
 		return rpc.Node{}, true
 	case replica == p.peers.self || p.peers.unreachable(replica),
-		owner != p.peers.self && slices.Contains(p.peers.Placement().SameZone, replica): // it suits only the owner
+		owner != p.peers.self && slices.Contains(p.peers.Placement().SameZone, replica): // It was chosen for the owner's zone.
 		return p.peers.substitute(p.id, p.lease.replica.to), true
 	}
 	return replica, true
@@ -104,9 +104,8 @@ func (p *Partition) forgetLost() {
 	}
 }
 
-// buildReplica copies the partition to the next replica. When that has caught up, the old replica
-// is revoked, and only then the last update makes the new one the replica. So there are never
-// two that may take over.
+// buildReplica copies the partition to the next replica. When that copy has caught up, the old replica is revoked. Only then does
+// a last update make the new copy the replica. So there are never two nodes that may take over.
 func (p *Partition) buildReplica() {
 	l := &p.lease
 	s := &l.next
@@ -135,7 +134,8 @@ func (p *Partition) buildReplica() {
 	p.sendBatch(s, m, urgent)
 }
 
-// startCopy sends the first batch to the next replica. It seldom repeats that while the node offers its own copy.
+// startCopy sends the first batch to the next replica. A node that is offering its own copy ignores that batch, so startCopy then
+// repeats it only every remindAfter.
 func (p *Partition) startCopy() {
 	s := &p.lease.next
 	if p.lease.isOfferedBy(s.to) && s.inFlight != 0 && p.now-s.sentAt < int64(remindAfter) {
@@ -150,7 +150,8 @@ func (p *Partition) startCopy() {
 func (p *Partition) continueCopy() {
 	s := &p.lease.next
 	switch {
-	case p.lease.replica.revocation != 0: // the copy was complete once, and no other may take over
+	// The old replica is being revoked, so no node can take over until this copy is complete. It must not wait for the throttle.
+	case p.lease.replica.revocation != 0:
 		p.sendUpdate(s, current)
 	case p.peers.copying.allows(p.now) && p.sendUpdate(s, bulk):
 		p.peers.copying.count(p.now, s.dirty.sent())
@@ -177,7 +178,7 @@ func (p *Partition) revoke() {
 	}
 }
 
-// sendUpdate sends the next changes to a copy, and reports whether it could.
+// sendUpdate sends the next batch to a copy. It returns false if a batch is in flight, or the partition must wait for the window.
 func (p *Partition) sendUpdate(s *stream, pri priority) bool {
 	if !p.isReady(s) {
 		return false
@@ -197,8 +198,8 @@ func (p *Partition) sendUpdate(s *stream, pri priority) bool {
 	return true
 }
 
-// dropObsolete asks the nodes with copies that are not needed any more to drop them. It must be
-// called only while the lease and the replica stay where they are.
+// dropObsolete asks the nodes whose copies are no longer needed to drop them. Call it only while neither the lease nor the
+// replica is moving.
 func (p *Partition) dropObsolete() {
 	obsolete := p.lease.obsolete
 	if len(obsolete) == 0 {
@@ -208,7 +209,7 @@ func (p *Partition) dropObsolete() {
 		switch asking := obsolete[n]; {
 		case n == p.lease.replica.to:
 			delete(obsolete, n)
-		case p.logged && p.now-p.stableSince < int64(KeepCleared): // no other disk may have it yet
+		case p.logged && p.now-p.stableSince < int64(KeepCleared): // No other disk may have the counts yet.
 		case asking.try(p.now):
 			obsolete[n] = asking
 			p.sendMessage(n, rpc.Message{Kind: dropCopy, Epoch: p.epoch, Number: p.nextNumber(), Stamp: p.stamp()})
@@ -216,6 +217,8 @@ func (p *Partition) dropObsolete() {
 	}
 }
 
+// onUpdateReceived handles the acknowledgement of a batch. If that batch has completed the next copy, that copy replaces the
+// replica.
 func (p *Partition) onUpdateReceived(from rpc.Node, m *rpc.Message) {
 	if p.role != roleHolder || m.Epoch != p.epoch {
 		return
@@ -240,10 +243,12 @@ func (p *Partition) onUpdateReceived(from rpc.Node, m *rpc.Message) {
 	p.maintain()
 	if p.retired {
 		p.flush(urgent)
-		p.reroute = p.reroute || !l.replica.lags() // a call waits only once
+		p.reroute = p.reroute || !l.replica.lags() // Route only when the replica is complete, because a call waits only once.
 	}
 }
 
+// onCopyMissing handles the answer of a node that lacks the copy to which a message refers. The holder gives that copy up and
+// builds a new one. If the message was an inquiry, it asks all nodes instead.
 func (p *Partition) onCopyMissing(from rpc.Node, m *rpc.Message) {
 	if p.role != roleHolder {
 		return
@@ -272,6 +277,8 @@ func (p *Partition) onReplicaRevoked(_ rpc.Node, m *rpc.Message) {
 
 func (p *Partition) onCopyDropped(from rpc.Node, _ *rpc.Message) { delete(p.lease.obsolete, from) }
 
+// onAskCopyNeeded names the holder to a node with a copy. If this node is the holder and does not use that copy, it lists the
+// copy as obsolete.
 func (p *Partition) onAskCopyNeeded(from rpc.Node, m *rpc.Message) {
 	switch {
 	case p.role == roleHolder:
@@ -286,7 +293,7 @@ func (p *Partition) onAskCopyNeeded(from rpc.Node, m *rpc.Message) {
 			p.maintain()
 		}
 	case p.hasLease():
-	case p.holder == from: // this node knows no holder but the sender
+	case p.holder == from: // This node knows no holder except the sender, so it names none.
 		p.sendMessage(from, rpc.Message{Kind: currentHolder, Epoch: p.epoch})
 	default:
 		p.nameHolder(from, currentHolder)
@@ -296,7 +303,7 @@ func (p *Partition) onAskCopyNeeded(from rpc.Node, m *rpc.Message) {
 // successor returns the node that may take over from this holder, if there is one.
 func (p *Partition) successor() rpc.Node {
 	if p.lease.next.completing {
-		return p.lease.next.to // the old replica is revoked
+		return p.lease.next.to // The old replica is revoked by now.
 	}
 	return p.lease.replica.to
 }

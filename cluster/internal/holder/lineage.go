@@ -7,11 +7,12 @@ import (
 	"weir/leaky"
 )
 
-// foldAfter is how long all members must have been in reach before the holder trusts that they have offered
-// their copies.
+// foldAfter is how long all members must have been reachable before the holder trusts that they have offered their copies. It
+// then folds the lineage, which frees the memory of its parts.
 const foldAfter = 30 * time.Second
 
-// fork begins a new lineage, because this node becomes the holder without a grant.
+// fork begins a new lineage, because this node becomes the holder without a grant, and may lack changes that another node has. If
+// this node has no copy and the cluster has lost a member, fork notes the counts as lost.
 func (p *Partition) fork() {
 	p.discardPartialCounts()
 	at := p.clock()
@@ -47,12 +48,12 @@ func (p *Partition) brokenSince(at int64) (since int64, ok bool) {
 	return at - (p.now - brokenAt), ok
 }
 
-// countsEnd returns when the last count that the cluster may have now will have expired.
+// countsEnd returns the instant by which all counts that the cluster may have now will have expired.
 func (p *Partition) countsEnd(at int64) int64 {
 	return max(at+int64(p.peers.countsLast(p.now)), p.room.PeriodsOrSlotsUntil())
 }
 
-// inheritLoss makes a new holder go on marking the answers of a partition that lacks counts.
+// inheritLoss makes a new holder keep degrading the answers of a partition whose lineage shows lost counts.
 func (p *Partition) inheritLoss() {
 	p.lostAt = 0
 	if p.lineage.Lost() {
@@ -61,7 +62,7 @@ func (p *Partition) inheritLoss() {
 	p.reviewLost()
 }
 
-// reviewLost stops marking answers as degraded for lost counts when no member is missing, and no more counts are on their way.
+// reviewLost stops degrading answers for lost counts once no member is missing, and no more counts are on their way.
 func (p *Partition) reviewLost() {
 	if p.lostAt == 0 || p.peers.Placement().anyFailed() {
 		return
@@ -71,9 +72,9 @@ func (p *Partition) reviewLost() {
 	}
 }
 
-// Lost reports whether the check's count may lack units that only other members have. Either the last holder is slow,
-// and has yet to offer its counts. Or the partition was opened less than a window ago, and the missing members are
-// neither back nor forgotten.
+// Lost reports whether the check's count may lack units that only other members have. There are two cases. The previous holder is
+// slow, and has yet to offer its counts. Or the partition was opened less than a window ago, and the missing members are neither
+// back nor forgotten.
 func (p *Partition) Lost(check *leaky.Check, at int64) bool {
 	if p.contested {
 		return true
@@ -92,7 +93,7 @@ func (p *Partition) Dismiss(now int64) bool {
 	return true
 }
 
-// Tidy frees what the lineage no longer needs. Call it every few seconds. It reports whether the
+// Tidy frees what the lineage no longer needs, and ends losses that are over. Call it every few seconds. It reports whether the
 // partition needs a tick.
 func (p *Partition) Tidy(now int64) bool {
 	p.now = now
@@ -106,7 +107,8 @@ func (p *Partition) Tidy(now int64) bool {
 	if p.reviewLost(); at >= p.lineage.Loss.Until {
 		p.Dismiss(now)
 	}
-	if p.lineage.Lost() && len(p.lease.arrivals) == 0 && p.peers.intact(now) { // the partition was a new one
+	// No count can have vanished, so the partition was simply a new one.
+	if p.lineage.Lost() && len(p.lease.arrivals) == 0 && p.peers.intact(now) {
 		p.Dismiss(now)
 	}
 	stable := now-p.stableSince >= int64(foldAfter) && len(p.lease.arrivals) == 0 && p.situation == p.peers.situationWithoutPauses()

@@ -7,9 +7,8 @@ import (
 	"weir/shard"
 )
 
-// LocalTable returns a table in which this node decides a count while it can reach no holder.
-// The table starts with this node's copy of the count, if there is one. Later the holder merges
-// the changes, as a lineage of their own.
+// LocalTable returns the table in which this node decides a count while it can reach no holder. The count starts with its word in
+// this node's copy, if there is one. Later the holder merges the local changes, as a lineage of their own.
 func (p *Partition) LocalTable(fingerprint uint64, at int64) *shard.Table {
 	if p.local == nil {
 		p.local, p.localBase = shard.NewTable(p.room), make(map[uint64]leaky.Word)
@@ -20,11 +19,13 @@ func (p *Partition) LocalTable(fingerprint uint64, at int64) *shard.Table {
 	p.localLineage.Head.Number++
 	copied, base := p.table.Get(fingerprint), p.localBase[fingerprint]
 	if p.copy.partial && leaky.IsTally(copied) {
-		copied = 0 // its head may be missing; a take would then begin a new span, and the merge erase the old one's units
+		// A partial copy may lack the tally's head. A take would then begin a new span, and the merge would erase the units of
+		// the old span.
+		copied = 0
 	}
 	switch {
 	case copied == base:
-	case leaky.IsTally(copied) || leaky.IsTally(base): // the copy has changed, and the local changes come on top
+	case leaky.IsTally(copied) || leaky.IsTally(base): // The copy has changed, so add the local changes to its new value.
 		own := p.local.Get(fingerprint)
 		count := min(max(leaky.TallyUnits(own)+leaky.TallyUnits(copied)-leaky.TallyUnits(base), 0), leaky.MaxTallyUnits)
 		p.inherit(p.local, func() {
@@ -48,21 +49,21 @@ func (p *Partition) ApplyAlone(action leaky.Action, check *leaky.Check, at int64
 	}
 	before, journal := merge.Before(p.local, check, at), &p.localLineage.Journal
 	res := p.local.Apply(action, check, at, func(uint64) {})
-	journal.Ignore(&before) // the copy may have changed
+	journal.Ignore(&before) // The copy may have changed the count, which is no change of this lineage.
 	journal.Note(p.localLineage.Head, p.local, &before, action, check.Cost, at)
 	return res
 }
 
-// DelayLocal keeps the local table from the holder until that has read all calls sent so far. Call it
-// for a take that is decided locally while it may still wait at the holder. In a count that drains, a
-// merge after the take counts it once, but a merge before it twice.
+// DelayLocal holds the offer of the local table back until the holder has read all calls sent so far. Call it for a take that is
+// decided locally while it may still be waiting at the holder. In a count that drains, a merge after that take counts it once,
+// but a merge before it counts it twice.
 func (p *Partition) DelayLocal(now int64) { p.localAfter = now }
 
 func (p *Partition) sealLocal() merge.Lineage {
 	return merge.Alone(&p.localLineage, p.local, p.localBase, p.peers.MemberIDs(p.now), p.clock())
 }
 
-// LocalDelta returns the local decisions that no holder has yet, and false if there are none.
+// LocalDelta returns, for the disk, the local decisions that no holder has merged yet. It returns false if there are none.
 func (p *Partition) LocalDelta() (merge.Delta, bool) {
 	if p.local == nil {
 		return merge.Delta{}, false
@@ -70,13 +71,14 @@ func (p *Partition) LocalDelta() (merge.Delta, bool) {
 	return merge.Delta{Partition: p.id, Revises: true, Alone: true, Lineage: p.sealLocal()}, true
 }
 
+// restoreLocal rebuilds the local table from the lineage of a LocalDelta.
 func (p *Partition) restoreLocal(sealed *merge.Lineage, at int64) {
 	p.local, p.localBase = shard.NewTable(p.room), make(map[uint64]leaky.Word)
 	p.localLineage = merge.Lineage{Head: sealed.Head, Journal: sealed.Journal}
 	p.local.Reserve(sealed.Words(), at)
 	for _, part := range sealed.Parts {
 		for _, w := range part.Words {
-			if w.Word < 0 { // units of the copy that were refunded
+			if w.Word < 0 { // A negative word stands for refunded units of the copy.
 				p.localBase[w.Fingerprint] = -w.Word
 			} else {
 				p.local.Set(w.Fingerprint, w.Word, at)
@@ -98,7 +100,7 @@ func (p *Partition) mergeLocal() {
 }
 
 func (p *Partition) dropLocal() {
-	p.clearTable(p.local) // returns its memory to the room
+	p.clearTable(p.local) // This returns the table's capacity to the node.
 	p.local, p.localBase, p.localStream = nil, nil, offer{}
 	p.localLineage = merge.Lineage{}
 }
@@ -110,7 +112,7 @@ func (p *Partition) sendLocal() {
 	}
 	to := p.holder
 	if to.IsZero() || p.gone(to) {
-		to, _ = p.peers.Placement().assigned(p.id) // the owner knows the holder
+		to, _ = p.peers.Placement().assigned(p.id) // The owner knows the holder, and will name it.
 	}
 	o := &p.localStream
 	switch {
@@ -128,14 +130,14 @@ func (p *Partition) sendLocal() {
 	p.sendBatch(&o.stream, m, bulk)
 }
 
-// onLocalReceived drops the local table when the holder has everything.
+// onLocalReceived handles the holder's answer to the offer of the local table, and drops the table once the holder has all of it.
 func (p *Partition) onLocalReceived(m *rpc.Message) {
 	o := &p.localStream
 	switch done := o.answered(m); {
 	case done && o.head == p.localLineage.Head:
 		p.dropLocal()
 	case done:
-		*o = offer{} // there were further decisions, which the next tick offers
+		*o = offer{} // There were further decisions, which the next tick offers.
 	default:
 		p.sendLocal()
 	}

@@ -2,8 +2,8 @@ package holder
 
 import "slices"
 
-// marks is a list of fingerprints that may repeat them. Unlike [changes] it collects for half a
-// second, in which most counts change several times, so it avoids sorting while it is short.
+// marks lists the fingerprints of changed words, and may repeat them. Unlike [changes], it collects for half a second, in which
+// most counts change several times. So it removes repetitions without sorting while the list is short.
 type marks struct{ list []uint64 }
 
 const (
@@ -26,7 +26,7 @@ func (m *marks) distinct() []uint64 {
 		return m.list
 	}
 	const odd = 0x9E3779B97F4A7C15
-	var seen [1 << scratchBits]uint16 // a hash table of positions in the list, counted from 1
+	var seen [1 << scratchBits]uint16 // seen is a hash table of positions in kept, counted from 1.
 	kept := m.list[:0]
 	for _, fingerprint := range m.list {
 		i := fingerprint * odd >> (64 - scratchBits)

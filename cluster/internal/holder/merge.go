@@ -10,20 +10,21 @@ import (
 	"weir/shard"
 )
 
-// A node may have changes that the holder lacks: as the holder before it, as the replica of another holder, from
-// its disk, or because it could reach no holder. It offers the version of its copy. Unless the holder has that
-// already, the node sends the copy as a sealed lineage, which the holder merges, see package merge.
+// A node may have changes that the holder lacks: as an earlier holder, as the replica of another holder, from its disk, or
+// because it could reach no holder. The node then offers the version of its copy. Unless the holder has that version already, the
+// node sends the copy as a sealed lineage, and the holder merges it, see package merge.
 //
-// If its copy has no lineage, the node sends plain words, and the holder keeps the higher of each.
+// If the copy has no lineage, the node sends plain words. The holder then keeps the higher word of each count.
 
-// offer is a stream to a holder that merges.
+// offer is a stream that sends a copy, or the local table, to the holder for a merge.
 type offer struct {
 	stream
 	head     merge.Version // head is the version of the offered copy. It is zero if the offer sends plain words.
 	accepted bool          // accepted allows chunks to leave. It is true once the holder wants the copy, and at once for a local table.
 }
 
-// next returns the next message of the offer, with at most that many bytes. seal returns the copy in the table.
+// next returns the next message of the offer, with at most that many bytes. seal returns the sealed lineage of the table from.
+// Sealing is expensive, so next calls it only once the holder has accepted the offer.
 func (o *offer) next(from *shard.Table, seal func() merge.Lineage, number uint64, bytes int, now, at int64) rpc.Message {
 	m := rpc.Message{Kind: mergeCounts, Number: number}
 	if o.head.ID == 0 {
@@ -51,13 +52,14 @@ func (o *offer) answered(m *rpc.Message) (done bool) {
 	return m.Flags&flagLast != 0
 }
 
-// mustOffer reports whether the holder that has sent the message must merge this copy before it may replace it.
+// mustOffer reports whether the holder that has sent the message must merge this copy before it may replace or drop it. That is
+// the case unless the copy has the holder's lineage, or that lineage has merged it already.
 func (p *Partition) mustOffer(m *rpc.Message) bool {
 	holder := m.Stamp.Lineage
 	return p.lineage.Known() && holder != p.lineage.Head.ID && holder != p.copy.mergedInto
 }
 
-// mergeInto starts to offer this copy to a holder that may lack some of it.
+// mergeInto starts to offer this copy to a holder that may lack some of its changes. This node stops being the replica.
 func (p *Partition) mergeInto(to claim) {
 	p.demote()
 	p.discardPartialCounts()
@@ -69,8 +71,8 @@ func (p *Partition) mergeInto(to claim) {
 	p.sendMerge()
 }
 
-// discardPartialCounts removes the counts of an incomplete copy. They belong to no version, so they would
-// count again when a complete copy turns up.
+// discardPartialCounts removes the tallies of an incomplete copy. They belong to no version, so they would count twice when a
+// complete copy turns up.
 func (p *Partition) discardPartialCounts() {
 	if p.copy.partial {
 		at := p.clock()
@@ -83,13 +85,14 @@ func (p *Partition) discardPartialCounts() {
 // remindAfter is how often an offer that waits for its turn sends an empty message. The holder would otherwise stop expecting it.
 const remindAfter = arrivalTimeout / 3
 
-// admitOffer reports whether an offer may send a message now, and with how many bytes. An empty one asks the holder how
-// much it has, and never waits.
+// admitOffer reports whether an offer may send a message now, and with how many bytes. A message of 0 bytes asks the holder how
+// much it has received, and never waits for the window.
 func (p *Partition) admitOffer(o *offer) (bytes int, ok bool) {
 	if !p.isReady(&o.stream) {
 		return 0, false
 	}
-	// The holder answers the last chunk only when its replica has the result, so a missing answer seldom means a loss.
+	// The holder answers the last chunk only when its replica has the result, so a missing answer seldom means a loss. Ask before
+	// repeating a large chunk.
 	mayHaveArrived := o.inFlight != 0 && len(o.chunks.data) > minWindow/4
 	if isNew := o.head.ID != 0 && !o.accepted; isNew || mayHaveArrived {
 		return 0, true
@@ -98,7 +101,7 @@ func (p *Partition) admitOffer(o *offer) (bytes int, ok bool) {
 	return bytes, bytes > 0 || p.now-o.sentAt >= int64(remindAfter)
 }
 
-// sendMerge sends the next part of this copy.
+// sendMerge sends the next message of this copy's offer, if it may.
 func (p *Partition) sendMerge() {
 	o := &p.copy.merging
 	bytes, ok := p.admitOffer(o)
@@ -118,6 +121,7 @@ func (p *Partition) sendMerge() {
 	p.sendBatch(&o.stream, m, bulk)
 }
 
+// onMergeReceived handles the holder's answer to an offer of the local table or of the copy.
 func (p *Partition) onMergeReceived(from rpc.Node, m *rpc.Message) {
 	if o := &p.localStream; o.to == from && p.acknowledge(&o.stream, m.Number) {
 		p.onLocalReceived(m)
@@ -145,18 +149,20 @@ type arrival struct {
 	from    rpc.Node
 	lineage uint64   // lineage is the ID of the offered copy's lineage.
 	chunks  assembly // chunks has the part of the sealed lineage that has arrived so far.
-	number  uint64   // number is that of the sender's latest message. The answer repeats it.
+	number  uint64   // number is the number of the sender's latest message. The answer repeats it.
 	heardAt int64    // heardAt is when that message arrived, on the steady clock.
-	merged  bool     // merged is true if the holder has the copy, but has not told the sender yet.
+	merged  bool     // merged is true if the holder has the copy, but has not confirmed that to the sender yet.
 }
 
 // arrivalTimeout is how long a holder keeps the chunks of a node that has fallen silent.
 const arrivalTimeout = 2*longestWait + time.Second
 
+// onMergeCounts handles one message of an offer. A holder with waiting calls ignores it, because the offered words may include
+// those same calls, which would then count twice.
 func (p *Partition) onMergeCounts(from rpc.Node, m *rpc.Message) {
 	switch {
-	case p.role == roleGranting, p.role == roleHolder && len(p.waiting) > 0: // the words may include the waiting calls
-		return // the sender repeats it
+	case p.role == roleGranting, p.role == roleHolder && len(p.waiting) > 0:
+		return // The sender repeats the message.
 	case !p.hasLease():
 		if p.holder != from && !p.holder.IsZero() {
 			p.nameHolder(from, currentHolder)
@@ -181,7 +187,7 @@ func (p *Partition) onMergeCounts(from rpc.Node, m *rpc.Message) {
 	}
 }
 
-// mergeWords merges words that have no lineage.
+// mergeWords merges words that have no lineage, by keeping the higher word of each count.
 func (p *Partition) mergeWords(m *rpc.Message) {
 	at, counts := p.clock(), false
 	p.inherit(p.table, func() {
@@ -193,7 +199,7 @@ func (p *Partition) mergeWords(m *rpc.Message) {
 	})
 	if counts {
 		p.lineage.Adopt(at)
-		p.lineage.Dismiss() // nothing tells whether these are the lost counts, and they usually are
+		p.lineage.Dismiss() // Nothing shows whether these are the lost counts, but they usually are.
 		p.revised()
 	}
 }
@@ -221,7 +227,7 @@ func (p *Partition) receiveOffer(from rpc.Node, m *rpc.Message) bool {
 	return a.merged
 }
 
-// arrival returns the offer of a lineage by a node, which it adds if necessary.
+// arrival returns the state of a node's offer of a lineage, and creates it if necessary.
 func (l *lease) arrival(from rpc.Node, id uint64) *arrival {
 	for _, a := range l.arrivals {
 		if a.from == from && a.lineage == id {
@@ -238,6 +244,7 @@ func (l *lease) isOfferedBy(n rpc.Node) bool {
 	return slices.ContainsFunc(l.arrivals, func(a *arrival) bool { return a.from == n })
 }
 
+// answer sends the offset of the next chunk that the holder wants, or confirms the merge.
 func (p *Partition) answer(a *arrival) {
 	m := rpc.Message{Kind: mergeReceived, Epoch: p.epoch, Number: a.number, Stamp: p.stamp()}
 	if m.Stamp.Offset = uint32(len(a.chunks)); a.merged {
@@ -246,8 +253,9 @@ func (p *Partition) answer(a *arrival) {
 	p.sendMessage(a.from, m)
 }
 
-// answerMerged confirms merges once the replica has their result, because the senders may then lose their copies. If the sender
-// is the replica, it gets the confirmation at once, because it takes no updates until then.
+// answerMerged confirms merges once the replica has their result, because the senders may lose their copies after that. If the
+// sender is the replica, it gets the confirmation at once, because it accepts no updates until then. answerMerged also forgets
+// offers whose senders have fallen silent.
 func (p *Partition) answerMerged() {
 	replica, waiting := &p.lease.replica, p.lease.arrivals[:0]
 	for _, a := range p.lease.arrivals {
@@ -255,7 +263,7 @@ func (p *Partition) answerMerged() {
 		case a.merged && (!replica.stale || replica.revocation != 0 || replica.to == a.from):
 			p.answer(a)
 			if next := &p.lease.next; next.to == a.from && !next.begun {
-				next.inFlight = 0 // it has ignored the first batch, which the next tick repeats
+				next.inFlight = 0 // The sender has ignored its first batch, so let the next tick repeat that.
 			}
 		case p.now-a.heardAt < int64(arrivalTimeout):
 			waiting = append(waiting, a)

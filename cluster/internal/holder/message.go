@@ -2,9 +2,9 @@ package holder
 
 import "weir/rpc"
 
-// The messages of the protocol. Each one, except ping and pong, names a partition and an epoch.
-// The sender repeats a message until it is answered. Epochs and numbers reveal late and
-// duplicate messages.
+// These are the kinds of message. Each one, except ping and pong, names a partition and an epoch. The sender repeats a message
+// until it is answered. Epochs and numbers reveal late and duplicate messages. The comment of each kind gives its meaning, and
+// the fields of rpc.Message that it uses.
 const (
 	ping rpc.MessageKind = iota + 1 // Number: the sender's clock; Epoch: its activity
 	pong                            // Number: copied from the ping; Epoch: the answering node's clock, which package cluster sets
@@ -44,8 +44,8 @@ const (
 	lastKind
 )
 
-// Flags of messages. Some share a value, because no message can have both. The other bits of
-// a statusReply are the sender's role.
+// These are the flags of messages, each with the kinds that use it. Some have the same value, because no message can have both.
+// The other bits of a statusReply are the sender's role.
 const (
 	flagNewCopy    = 1  // update: discard the copy that there was
 	flagMayOpen    = 1  // askStatus: the sender opens the partition if no node has it
@@ -60,8 +60,8 @@ const (
 // AboutPartition reports whether the message is for a partition, not for the failure detector.
 func AboutPartition(m *rpc.Message) bool { return m.Kind > pong && m.Kind < lastKind }
 
-// CallsAwait reports whether no node decides the partition while the message is under way. Send it on the connection of the
-// calls, so that it neither waits for copies, nor is overtaken by calls that then find no holder.
+// CallsAwait reports whether calls wait for the message, because no node decides the partition while it is under way. Send such a
+// message on the connection for calls. It then neither waits behind copies, nor is overtaken by calls that would find no holder.
 func CallsAwait(m *rpc.Message) bool {
 	switch m.Kind {
 	case grantLease, grantAccepted, grantRefused, askStillHolder, stillHolder:
@@ -83,14 +83,14 @@ type Outgoing struct {
 type Out struct {
 	Messages   []Outgoing
 	Ready      []Ready    // Ready has the calls that have waited, each with its route.
-	Copied     int        // counts that were copied to build a new copy
-	TakenFrom  []rpc.Node // the failed holder of each partition that was taken over
-	HandedOver int        // partitions handed over to another node
-	Opened     int        // partitions opened because no node held them, as at the first start
-	Cleared    int        // copies deleted, because other nodes have newer ones
+	Copied     int        // Copied is the number of counts that new copies have acknowledged.
+	TakenFrom  []rpc.Node // TakenFrom has the failed holder of each partition that was taken over.
+	HandedOver int        // HandedOver is the number of partitions that another node has accepted.
+	Opened     int        // Opened is the number of partitions opened because no node held them, as at the first start.
+	Cleared    int        // Cleared is the number of copies deleted because other nodes have newer ones.
 }
 
-// Ready is a call that does not have to wait any longer.
+// Ready is a call that has stopped waiting, with its route.
 type Ready struct {
 	*Call
 	Route

@@ -14,13 +14,13 @@ import (
 	"weir/shard"
 )
 
-// claim is a node's claim to a partition.
+// claim says that a node holds a partition in an epoch. When two claims conflict, the worse one steps down.
 type claim struct {
 	epoch uint64
 	node  rpc.Node
 }
 
-// beats reports whether a prevails over b. The higher epoch does, then the higher name.
+// beats reports whether a prevails over b. The higher epoch wins, then the higher name, then the higher boot number.
 func (a claim) beats(b claim) bool {
 	if a.epoch != b.epoch {
 		return a.epoch > b.epoch
@@ -35,10 +35,10 @@ func (a claim) beats(b claim) bool {
 // Decides, NeedsFormer, NeedsPace, NeedsZone, Lost, Table and Apply may run at the same time as each other, as under a
 // read lock. [Partition.Apply] names the actions and checks that need more. No method waits for I/O or a peer.
 //
-// There are two clocks. now is a reading of a steady clock, for timeouts. at is a reading of the
-// clock that counts are decided by.
+// There are two clocks. A parameter called now is a reading of the steady clock, which is never set, and measures timeouts. A
+// parameter called at is a reading of the deciding clock, to which the instants in words refer.
 type Partition struct {
-	// Every decision reads these, so they are close together.
+	// Every decision reads the first fields, so they are close together in memory.
 	role role
 	// retired is true once this node is about to stop, and decides nothing more.
 	retired bool
@@ -92,8 +92,8 @@ type Partition struct {
 	suggested rpc.Node
 	// suggestedAt is when the survey found that node, on the steady clock. The suggestion counts for newsLifetime.
 	suggestedAt int64
-	// leaseQuery is the number of the message in which this replica asks its holder whether it really has the lease. It is 0 if no
-	// such question is open. askHolder asks, and onLeaseQueryReply handles the answer.
+	// leaseQuery is the number of the message in which this replica asks its holder whether it really has the lease. It is 0 if
+	// no such question is open. askHolder asks, and onLeaseQueryReply handles the answer.
 	leaseQuery uint64
 	// leaseQuerying paces the repetitions of that question.
 	leaseQuerying backOff
@@ -101,8 +101,8 @@ type Partition struct {
 	// if this node is neither the owner nor the holder.
 	unheldSince int64
 
-	// usedOnce marks, by fingerprint, the counters that began while the node was filling up and have counted only one request.
-	// A flood leaves such counters, see Disposable. Concurrent decisions hold changing to add a mark.
+	// usedOnce has, by fingerprint, the counters that began while the node was filling up and have counted only one request. A
+	// flood leaves such counters, see Disposable. Concurrent decisions hold changing to add an entry.
 	usedOnce map[uint64]usedOnce
 
 	unsaved unsaved
@@ -141,22 +141,22 @@ type takeover struct {
 	until int64    // until is the earliest time at which that node may get the partition back, on the steady clock.
 }
 
-// holdOff is how long a failed node must wait for its partitions.
+// holdOff is how long after a takeover the failed holder must wait to get its partition back.
 const holdOff = 500 * time.Millisecond
 
-// New returns a partition of which this node knows nothing yet. Its counts follow the clock and
-// share the room with those of other partitions.
+// New returns a partition of which this node knows nothing yet. clock reads the deciding clock, and room is the capacity that all
+// partitions of the node share.
 func New(id uint32, peers *Peers, clock func() int64, room *shard.Room) *Partition {
 	return &Partition{id: id, peers: peers, clock: clock, room: room, table: shard.NewTable(room)}
 }
 
-// Decides reports whether this node holds the partition and has not been paused since that was
-// confirmed.
+// Decides reports whether this node may decide a call without calling Route: it holds the partition, and has not been paused
+// since that was confirmed.
 func (p *Partition) Decides(now int64) bool {
 	return p.role == roleHolder && !p.retired && !p.degradeNext && p.confirmedAtPause == p.peers.CountPauses(now)
 }
 
-// isOwner reports whether this node's view assigns the partition to it.
+// isOwner reports whether this node's view assigns the partition to this node, and this node is not leaving.
 func (p *Partition) isOwner() bool {
 	view := p.peers.Placement()
 	return view.Owns(p.id, p.peers.self) && !view.Leaving
@@ -173,7 +173,8 @@ func (p *Partition) isPeer(n rpc.Node) bool {
 // claim returns the claim of the known holder.
 func (p *Partition) claim() claim { return claim{p.epoch, p.holder} }
 
-// setHolder notes who the holder is. A copy of another holder's counts must not take over.
+// setHolder notes the holder and its epoch. If the holder changes, this node stops being the replica, because its copy is the
+// previous holder's.
 func (p *Partition) setHolder(c claim) {
 	if c.node != p.holder {
 		p.received = 0
@@ -182,7 +183,8 @@ func (p *Partition) setHolder(c claim) {
 	p.epoch, p.holder, p.learnedAt = c.epoch, c.node, p.now
 }
 
-// learnHolder is setHolder for hearsay, which is ignored if this node knows better.
+// learnHolder is setHolder for a claim that a third node has reported. It ignores the claim if this node has the lease, or knows
+// a better claim.
 func (p *Partition) learnHolder(c claim) {
 	if c.node.IsZero() || c.epoch < p.epoch || p.hasLease() {
 		return
@@ -193,14 +195,14 @@ func (p *Partition) learnHolder(c claim) {
 	p.setHolder(c)
 }
 
-// open makes this node the holder of the counts that it has, if any.
+// open makes this node the holder of a partition that has none. The partition starts with the counts that this node has, if any.
 func (p *Partition) open(epoch uint64) {
 	if p.role != roleRecovering {
 		p.fork()
 	}
 	p.becomeHolder(epoch)
 	p.out.Opened++
-	p.lostAt = p.clock() // until maintain finds no failed member
+	p.lostAt = p.clock() // Answers are degraded unless reviewLost finds that no counts are missing.
 	p.begin()
 }
 
@@ -213,7 +215,7 @@ func (p *Partition) takeOver() bool {
 	}
 	failed := p.holder
 	p.fork()
-	p.becomeHolder(p.epoch + 2) // a grant adds 1, and one may be under way
+	p.becomeHolder(p.epoch + 2) // A grant adds 1 to the epoch, and one may be under way.
 	p.inheritLoss()
 	p.takeover = takeover{failed, p.now + int64(holdOff)}
 	p.out.TakenFrom = append(p.out.TakenFrom, failed)
@@ -242,7 +244,7 @@ func (p *Partition) begin() {
 	p.reroute = true
 }
 
-// stepDown gives way to a better claim. It offers the new holder its copy.
+// stepDown gives the lease up to a better claim. It names the new holder to this node's copies, and offers it this node's counts.
 func (p *Partition) stepDown(to claim) {
 	p.markUnsent()
 	p.outdateCopies()
@@ -271,13 +273,13 @@ func (p *Partition) send(to rpc.Node, kind rpc.MessageKind, number uint64) {
 	p.sendMessage(to, rpc.Message{Kind: kind, Epoch: p.epoch, Number: number})
 }
 
-// nextNumber returns a number for a message to a copy.
+// nextNumber returns a new message number, which is higher than all earlier ones of this partition.
 func (p *Partition) nextNumber() uint64 {
 	p.number++
 	return p.number
 }
 
-// sameNode reports whether two names mean the same run of a node. A boot of zero is any run.
+// sameNode reports whether a and b are the same run of a node. A boot number of 0 matches any run.
 func sameNode(a, b rpc.Node) bool {
 	return a.Name == b.Name && (a.Boot == b.Boot || a.Boot == 0 || b.Boot == 0)
 }

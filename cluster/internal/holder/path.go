@@ -6,9 +6,8 @@ import (
 	"weir/rpc"
 )
 
-// Path is the way of one call from the node that received it to the holder: first to the owner,
-// then to the node that the owner names, and after a failure once more to another node. So a
-// call is sent three times at most, or four with LastResort.
+// Path is the way of one call from the node that received it to the holder: first to the owner, then to the node that the owner
+// names, and after a failure to one more node. So a call is sent at most three times, or four times with LastResort.
 type Path struct {
 	To     rpc.Node // To is the node to ask now.
 	Hop    uint8    // Hop is 0 if the path begins at the owner, which may name the holder. It becomes 1 for nodes that pass the call on.
@@ -22,16 +21,16 @@ type Path struct {
 	lastResort bool     // lastResort is true once LastResort has moved the call on, which it does only once.
 }
 
-// Path returns the way of a call to the partition. It skips the owner if its circuit is open, or if this node
-// is the owner and [Peers.Bypassed]. It skips no slow owner for a slow replica.
+// Path returns the way of a call to the partition. The path begins at the replica if the owner's circuit is open, or if this node
+// is the owner and is [Peers.Bypassed]. It does not skip a slow owner for a slow replica.
 func (p *Peers) Path(partition uint32) Path {
 	owner, replica := p.Placement().assigned(partition)
 	if owner.IsZero() {
-		owner = p.self // the last node of a cluster goes on alone
+		owner = p.self // The last node of a cluster goes on alone.
 	}
 	path := Path{To: owner, owner: owner, replica: replica}
 	skip := p.CircuitOpen(owner)
-	if p.onlySlow(owner) && p.onlySlow(replica) { // the replica would pass the call on too late, and it would count twice
+	if p.onlySlow(owner) && p.onlySlow(replica) { // The replica would pass the call on too late, and it would count twice.
 		skip = false
 	}
 	if owner == p.self {
@@ -54,10 +53,9 @@ func (p *Peers) Bypassed(partition uint32) bool {
 	return slices.Contains(*complainers, replica)
 }
 
-// Redirect moves on to the node that the last one has named. It returns false if there is no
-// node left to ask.
+// Redirect moves on to the holder that the last node has named. It returns false if there is no node left to ask.
 func (p *Path) Redirect(to rpc.Node) bool {
-	if p.Hop > 0 || to.IsZero() { // from hop 1 on, nodes pass calls on and name no holder
+	if p.Hop > 0 || to.IsZero() { // From hop 1 on, nodes pass calls on and name no holder.
 		return p.Fail()
 	}
 	p.redirector, p.To, p.Hop = p.To, to, 1
@@ -67,7 +65,7 @@ func (p *Path) Redirect(to rpc.Node) bool {
 // Fail moves on after the last node has failed or does not know the holder: to the node that
 // redirected the call, or else to the replica. It returns false if there is no node left to ask.
 func (p *Path) Fail() bool {
-	if !p.skipped.IsZero() { // it has not been tried yet
+	if !p.skipped.IsZero() { // The skipped owner has not been tried yet.
 		p.Failed, p.To, p.Hop = p.To, p.skipped, 1
 		p.skipped = rpc.Node{}
 		return true

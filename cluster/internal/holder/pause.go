@@ -11,11 +11,11 @@ const (
 	catchUp    = time.Second / 2       // catchUp is the time in which a node reads what has arrived during a pause.
 )
 
-// pause is a time in which this node did not tick.
+// pause is an interval in which this node did not tick, on the steady clock.
 type pause struct{ from, to int64 }
 
-// CountPauses notices if this node has just been paused for so long that others may have taken over
-// its partitions. It returns how often that has happened.
+// CountPauses returns a number that grows by one whenever this node has been paused for so long that others may have taken over
+// its partitions. It also detects a pause that has just ended, so that callers need not wait for the next tick.
 func (d *Detector) CountPauses(now int64) uint64 {
 	if now-d.lastTick.Load() <= d.pauseLimit.Load() {
 		return d.pauses.Load()
@@ -35,7 +35,7 @@ func (d *Detector) CountPauses(now int64) uint64 {
 	d.expectCopies(now)
 	d.rest.active = true
 	pauses := d.pauses.Add(1)
-	d.lastTick.Store(now) // last: a goroutine that sees it must see the new number
+	d.lastTick.Store(now) // Store this last: a goroutine that sees it must also see the new count of pauses.
 	return pauses
 }
 
@@ -53,21 +53,22 @@ func (d *Detector) StoodStill(now int64) time.Duration {
 	return time.Duration(p.to - p.from)
 }
 
-// reviewPauseLimit makes this node notice each pause after which a member may take over. The caller must hold mu.
+// reviewPauseLimit sets pauseLimit to the shortest silence after which a member may take over from this node, so that this node
+// notices every such pause. The caller must hold mu.
 func (d *Detector) reviewPauseLimit() {
 	limit := d.normalLimits.Silence
 	if d.rest.announced == overloaded {
 		limit = d.overloadLimits.Silence
 	}
 	for _, c := range d.contacts {
-		if c.alive && c.answered < d.rest.announcedSince { // it may not know of the overload
+		if c.alive && c.answered < d.rest.announcedSince { // This peer may not know of the overload yet.
 			limit = min(limit, d.normalLimits.Silence)
 		}
 	}
 	d.pauseLimit.Store(int64(limit))
 }
 
-// silence returns how long this node has run since a peer's sign of life.
+// silence returns the time since a peer's sign of life, without this node's present stall.
 func (d *Detector) silence(now, since int64) time.Duration {
 	return time.Duration(now - d.stall(now) - since)
 }

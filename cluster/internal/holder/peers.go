@@ -8,9 +8,9 @@ import (
 	"weir/rpc"
 )
 
-// If no node has had a request for a second, the cluster rests: it sends a tenth of its heartbeats, and may notice a
-// failure half a second later. The next request ends the rest. If it needs a node that has failed unnoticed, it takes
-// as long as if the node had failed just then.
+// If no node has had a request for a second, the cluster rests: it sends a tenth of its heartbeats, and may notice a failure half
+// a second later. The next request ends the rest. If that request needs a node that has failed unnoticed, it takes as long as if
+// the node had failed just then.
 //
 // A paused virtual machine, as during a live migration, behaves like a node that hangs. But its own clock does not show
 // the pause, so it may decide for up to 0.1 seconds before it compares clocks with the others. If the cluster rests, it
@@ -21,13 +21,13 @@ import (
 type State uint8
 
 const (
-	Joining State = iota // it holds no partition yet
+	Joining State = iota // Joining means that the member holds no partition yet.
 	Active
 	Leaving
-	Failed // gossip can be wrong about this if the node was only paused
+	Failed // Failed may be wrong, if the node was only paused.
 )
 
-// Member is one run of a member.
+// Member is one run of a member, from a start of its process to the end, with its state.
 type Member struct {
 	rpc.Node
 	State State
@@ -43,7 +43,7 @@ type Placement struct {
 	Replicas []rpc.Node // Replicas has the replica of each partition, or zero if it has none. With zones, that need not be the next owner.
 	Leaving  bool       // Leaving is true if this node is leaving the cluster.
 
-	SameZone []rpc.Node // the other members in this node's availability zone
+	SameZone []rpc.Node // SameZone has the other members in this node's availability zone.
 }
 
 // assigned returns the nodes that the view assigns the partition to.
@@ -125,9 +125,8 @@ func (p *Peers) possibleHolders(now int64) (holders []rpc.Node) {
 	return holders
 }
 
-// substitute returns the node that keeps the copy of a partition while its replica is
-// unreachable. It prefers nodes in other zones, and among equals the current one. It returns zero
-// if no node is reachable.
+// substitute returns the node that keeps the copy of a partition while its replica is unreachable. It prefers nodes in other
+// zones, and among those the current substitute. It returns zero if no node is reachable.
 func (p *Peers) substitute(partition uint32, current rpc.Node) rpc.Node {
 	reachable := p.Placement().preferOtherZones(p.reach.Load().with)
 	switch {
@@ -139,8 +138,8 @@ func (p *Peers) substitute(partition uint32, current rpc.Node) rpc.Node {
 	return reachable[int(partition)%len(reachable)]
 }
 
-// Situation is everything that a partition depends on besides its messages. Two situations are
-// equal if nothing has changed.
+// Situation is everything that a partition depends on besides its messages: the view, the reachable members, and this node's
+// pauses. Comparing two situations with == shows whether any of these has changed.
 type Situation struct {
 	placement *Placement
 	reach     *reachability
@@ -160,13 +159,12 @@ func (p *Peers) situationWithoutPauses() Situation {
 }
 
 const (
-	wordTime  = time.Second / 450_000 // average time between two words that a node sends to build copies
-	wordBurst = 10 * time.Millisecond // how far it may be ahead of that
+	wordTime  = time.Second / 450_000 // wordTime is the average time between two words that a node sends to build copies.
+	wordBurst = 10 * time.Millisecond // wordBurst is how far the node may be ahead of that rate.
 )
 
-// copyThrottle limits how fast a node builds copies on a quick link, so that moving partitions leaves CPU time for
-// decisions. It is a leaky bucket: the time at which the words sent so far would have been sent
-// at an even rate.
+// copyThrottle limits how fast a node builds copies on a quick link, so that moving partitions leaves CPU time for decisions. It
+// is a leaky bucket: sent is the time at which the words sent so far would have been sent at an even rate.
 type copyThrottle struct{ sent atomic.Int64 }
 
 // allows reports whether the node may send words now.

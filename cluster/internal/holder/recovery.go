@@ -17,7 +17,7 @@ type recovery struct {
 	asking    backOff           // asking paces the requests for the copies.
 }
 
-// recoverFrom asks all nodes that have a copy to send it.
+// recoverFrom begins a recovery in the given epoch, and asks all nodes that have reported a copy to send it.
 func (p *Partition) recoverFrom(found map[rpc.Node]finding, epoch uint64) {
 	p.fork()
 	p.become(roleRecovering)
@@ -53,6 +53,8 @@ func (p *Partition) maintainRecovery() {
 	}
 }
 
+// onAskCounts offers this node's copy to a recovering node, or answers that it has none. A node with the lease, or the replica of
+// a living holder, ignores the request.
 func (p *Partition) onAskCounts(from rpc.Node, m *rpc.Message) {
 	switch {
 	case p.hasLease() || p.role == roleReplica && !p.gone(p.holder):

@@ -5,9 +5,9 @@ import "time"
 // A cluster without requests rests: its nodes leave out most heartbeats. They still tick with every beat, so each
 // notices its own pauses as always.
 //
-// A replica may replace a silent holder, and the holder must then know that it was paused. So silence must mean that a
-// node has not run for the whole limit. A node therefore announces its rest, and begins it when all others have
-// answered. From then on it is silent only once a heartbeat to it has gone unanswered for that long.
+// A replica may replace a silent holder, and the holder must then know that it was paused. So silence must mean that a node has
+// not run for the whole silence limit. A node therefore announces its rest in a heartbeat, and rests only while all peers have
+// answered. A resting node counts as silent only once a heartbeat to it has gone unanswered for that limit.
 
 const (
 	restAfter = time.Second            // restAfter is the time without a request or any trouble after which a node may rest.
@@ -20,7 +20,7 @@ type activity uint64
 const (
 	working    activity = iota // working means that the sender has had a request or trouble within restAfter.
 	idle                       // idle means that the sender would rest if all others were idle.
-	resting                    // resting means that the sender may leave out heartbeats until it says otherwise.
+	resting                    // resting means that the sender may leave out heartbeats until it announces another activity.
 	overloaded                 // overloaded means that calls wait long at the sender, so longer time limits apply to it.
 )
 
@@ -37,8 +37,8 @@ type rest struct {
 // heartbeats out.
 func (d *Detector) TickIdle(now int64, out *Out) (rests bool) { return d.tick(now, true, out) }
 
-// excuseResting starts the silence of resting peers anew, unless they owe an answer or are silent already. The caller
-// must hold mu.
+// excuseResting resets the silence of resting peers to 0, unless they owe an answer or are silent already. The caller must hold
+// mu.
 func (d *Detector) excuseResting(now int64) {
 	for _, m := range d.members {
 		c := d.contact(m.Node, now)
@@ -53,7 +53,7 @@ func (d *Detector) answers(now int64, c *contact) bool {
 	return c.unanswered == 0 && now-c.activeAt < int64(d.normalLimits.Silence)
 }
 
-// nextActivity returns what this node's heartbeats should say now. The caller must hold mu.
+// nextActivity returns the activity that this node's heartbeats should announce now. The caller must hold mu.
 func (d *Detector) nextActivity(now int64) activity {
 	r, next := &d.rest, resting
 	if d.overloaded.Load() {
@@ -78,9 +78,9 @@ func (d *Detector) nextActivity(now int64) activity {
 	return next
 }
 
-// skips reports whether a beat needs no heartbeats. Otherwise it notes what they say.
+// skips reports whether this beat may leave out its heartbeats. If not, it notes the activity that they announce.
 func (r *rest) skips(now int64, next activity) bool {
-	due := now-r.announcedAt > int64(restBeat-Beat/2) // timers are not exact
+	due := now-r.announcedAt > int64(restBeat-Beat/2) // Half a beat allows for inexact timers.
 	if r.announced == resting && next == resting && !due {
 		return true
 	}

@@ -11,12 +11,12 @@ import (
 type role uint8
 
 const (
-	roleNone       role = iota // it has no copy, but may know the holder
-	roleCopy                   // it has a copy that must not take over: incomplete, revoked or left over
-	roleReplica                // it has the only copy that may take over
-	roleRecovering             // holder and replica are lost: it collects other copies before it opens the partition
-	roleGranting               // it has granted the lease, and waits for the answer
-	roleHolder                 // it has the lease, and decides
+	roleNone       role = iota // roleNone has no copy, but may know the holder.
+	roleCopy                   // roleCopy has a copy that must not take over: incomplete, revoked or left over.
+	roleReplica                // roleReplica has the only copy that may take over.
+	roleRecovering             // roleRecovering collects the remaining copies, because holder and replica are lost.
+	roleGranting               // roleGranting has granted the lease, and waits for the answer.
+	roleHolder                 // roleHolder has the lease, and decides.
 )
 
 // nextRoles has the legal changes of each role. With the build tag invariants, any other change panics.
@@ -29,7 +29,7 @@ var nextRoles = [...][]role{
 	},
 	roleCopy: {
 		roleNone,       // the holder drops the copy
-		roleCopy,       // the holder begins the copy anew
+		roleCopy,       // the holder starts the copy again
 		roleReplica,    // the copy is complete, and the old replica is revoked
 		roleRecovering, // a survey has found only copies
 		roleHolder,     // a survey has found nothing
@@ -73,7 +73,7 @@ func (p *Partition) become(next role) {
 	if p.canTakeOver() {
 		p.canTakeOverSince = p.now
 	}
-	if next == roleReplica { // the message that says so may have been under way for long
+	if next == roleReplica { // The message that makes it the replica may be old, so the role needs a confirmation.
 		p.confirmedAtPause, p.inquiry = 0, inquiry{}
 	}
 }
@@ -85,7 +85,7 @@ func (p *Partition) becomeHolder(epoch uint64) {
 	p.table.ExpectWaiters(p.clock())
 }
 
-// resetLease begins a lease without copies, and ends all questions about the previous one.
+// resetLease begins a lease without copies in the given epoch, and abandons all open questions about the previous lease.
 func (p *Partition) resetLease(epoch uint64) {
 	p.epoch, p.holder = epoch, p.peers.self
 	p.degradeNext, p.contested = false, false
@@ -93,7 +93,7 @@ func (p *Partition) resetLease(epoch uint64) {
 	p.inquiry, p.survey, p.leaseQuery = inquiry{}, survey{}, 0
 }
 
-// demote makes a replica a mere copy that follows no holder.
+// demote stops this node's copy from storing the holder's updates. A replica becomes a plain copy, which must not take over.
 func (p *Partition) demote() {
 	if p.role == roleReplica {
 		p.become(roleCopy)

@@ -10,17 +10,17 @@ import (
 type Action uint8
 
 const (
-	Decide  Action = iota // here, now
-	Forward               // to another node
-	Wait                  // the call comes back in Out.Ready, after 3.2 seconds at most
-	Fail                  // no node is known that could decide the call
+	Decide  Action = iota // Decide means that this node decides the call now.
+	Forward               // Forward means that the call goes to another node.
+	Wait                  // Wait means that the call comes back in Out.Ready, after 3.2 seconds at most.
+	Fail                  // Fail means that no node is known that could decide the call.
 )
 
 // Route says where a call goes next.
 type Route struct {
 	Action   Action
-	To       rpc.Node // if the action is Forward
-	Degraded bool     // the result may not count what a failed holder has admitted
+	To       rpc.Node // To is the next node if the action is Forward.
+	Degraded bool     // Degraded is true if the result may lack units that a failed holder has admitted.
 }
 
 const (
@@ -44,8 +44,8 @@ type Call struct {
 	waited bool  // waited is true once the call has waited. It may wait again only after NoteFailure.
 }
 
-// NoteFailure notes that this node could not get an answer from the other one either. sentAt
-// is when it sent the call, or 0 if it could not connect.
+// NoteFailure notes that this node has itself tried the failed node, and got no answer. sentAt is when it sent the call, or 0 if
+// it could not connect.
 func (c *Call) NoteFailure(failed rpc.Node, sentAt int64) {
 	c.Failed, c.tried, c.sentAt, c.waited = failed, true, sentAt, false
 }
@@ -61,7 +61,7 @@ func (p *Partition) Route(now int64, c *Call, out *Out) Route {
 	return r
 }
 
-// routeOrKeep routes a call, and keeps it if it must wait. A call waits only once.
+// routeOrKeep routes a call, and adds it to the waiting calls if it must wait. A call waits only once, and fails the second time.
 func (p *Partition) routeOrKeep(c *Call) Route {
 	r := p.route(c)
 	switch {
@@ -79,13 +79,16 @@ func (p *Partition) routeOrKeep(c *Call) Route {
 		c.until += int64(p.peers.RelayTimeout())
 	case p.role == roleGranting:
 		c.until = max(c.until, p.grantDue(c))
-	case p.role == roleHolder: // it was paused, and must know first whether another node has taken over
+	// This node was paused, and must first find out whether another node has taken over.
+	case p.role == roleHolder:
 		c.until = p.now + int64(unreachableAfter+2*retryAfter)
 	}
 	p.waiting = append(p.waiting, c)
 	return r
 }
 
+// route chooses the route of a call by this node's role. A node that can neither decide nor take over tries the known holder,
+// then the owner, then the node that a survey has suggested, and finally a new survey.
 func (p *Partition) route(c *Call) Route {
 	switch {
 	case p.retired:
@@ -121,7 +124,8 @@ func (p *Partition) route(c *Call) Route {
 // does not answer this node either.
 func (p *Partition) routeReplica(c *Call) Route {
 	gone := p.gone(p.holder)
-	// If a call failed here at its last hop, the owner would take over without the changes in the grant. This node has them.
+	// The call has bounced between this node and the owner, so the grant is not arriving. If the call failed here, the owner
+	// would take over without the changes in the grant. This node has those changes, so it takes the lease back.
 	takesBack := p.role == roleGranting && c.Hop >= maxHop
 	switch {
 	case !gone && !takesBack && !p.holderFailed(c):
@@ -146,19 +150,19 @@ func (p *Partition) routeBySurvey(c *Call) Route {
 	ended := p.survey.endedAt
 	p.startSurvey()
 	switch {
-	case p.role == roleHolder: // there is no other node
+	case p.role == roleHolder: // There is no other node.
 		return Route{Action: Decide}
 	case p.survey.number != 0:
-		p.awaitNewMembers(&p.survey) // so far it may ask only the holder, which has failed this call
+		p.awaitNewMembers(&p.survey) // So far the survey may ask only the holder, which has failed this call.
 		return Route{Action: Wait}
-	case p.survey.endedAt != ended: // it ended at once, perhaps with a result
+	case p.survey.endedAt != ended: // The survey has ended at once, perhaps with a result.
 		return p.route(c)
 	}
-	return Route{Action: Fail} // another survey has just failed to find the holder
+	return Route{Action: Fail} // Another survey has just failed to find the holder.
 }
 
-// worthAsking reports whether the call should be forwarded to a node. A node that failed the
-// caller may still answer this one.
+// worthAsking reports whether the call should be forwarded to a node. A node that has failed the caller may still answer this
+// node, unless this node has tried it too, or finds it unresponsive.
 func (p *Partition) worthAsking(c *Call, n rpc.Node) bool {
 	return !sameNode(c.Failed, n) || !c.tried && !p.peers.unresponsive(p.now, n)
 }
@@ -182,7 +186,7 @@ func (p *Partition) routeRetired() Route {
 	return Route{Action: Fail}
 }
 
-// routeWaiting routes all calls that wait, or only those that have waited long enough.
+// routeWaiting routes the waiting calls again: all of them, or only the calls whose time is up.
 func (p *Partition) routeWaiting(all bool) {
 	calls := p.waiting
 	p.waiting = nil

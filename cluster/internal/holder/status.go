@@ -46,15 +46,15 @@ func (p *Partition) Status(now int64) Status {
 	return s
 }
 
-// deservesReplica reports whether another node should have a copy, even if none can be reached.
+// deservesReplica reports whether the partition should have a replica, even if no node for it can be reached now.
 func (p *Partition) deservesReplica() bool {
 	want, _ := p.replicaPlace()
 	_, assigned := p.peers.Placement().assigned(p.id)
 	return !want.IsZero() || p.peers.replicas > 0 && !assigned.IsZero()
 }
 
-// isUnheld reports whether no node decides the partition, as far as this one is responsible for it: as the owner that
-// knows no living holder, or as a holder that cannot find out whether it still is one.
+// isUnheld reports whether no node decides the partition, and this node is responsible for that. It is either the owner and knows
+// no living holder, or a holder that has not yet found out whether it still has the lease.
 func (p *Partition) isUnheld() bool {
 	if p.role == roleHolder {
 		return p.survey.number != 0 && p.confirmedAtPause != p.peers.pauses.Load()
@@ -99,6 +99,7 @@ func (p *Partition) Flush(now int64, out *Out) {
 	p.endStep(out)
 }
 
+// flush sends the replica what it lacks, without waiting for the next beat.
 func (p *Partition) flush(pri priority) {
 	if replica := &p.lease.replica; p.role == roleHolder && replica.exists() && replica.lags() {
 		p.sendUpdate(replica, pri)

@@ -10,8 +10,8 @@ import (
 // overflow.
 const maxEpoch = 1 << 62
 
-// beginStep begins a step, which ends with endStep. In between, the partition appends to a copy of
-// the caller's Out: with a pointer to it, each call would need memory for its Out.
+// beginStep begins a step, which ends with endStep. In between, the partition appends to a copy of the caller's Out. Keeping the
+// pointer instead would move that Out to the heap, at the cost of an allocation for each call.
 func (p *Partition) beginStep(now int64, out *Out) { p.now, p.out = now, *out }
 
 // endStep routes the waiting calls again if the partition has changed, and updates the caller's
@@ -75,7 +75,7 @@ func (p *Partition) Tick(now int64, out *Out) {
 	p.endStep(out)
 }
 
-// Busy reports whether the partition does something that takes less than a beat.
+// Busy reports whether the partition has work in progress that should not wait for the next beat.
 func (p *Partition) Busy() bool {
 	return len(p.waiting) > 0 || p.role == roleGranting || p.role == roleRecovering || p.survey.number != 0 ||
 		p.lease.next.exists() || p.copy.merging.exists() || p.role == roleHolder && p.inquiry.number != 0

@@ -8,19 +8,23 @@ import (
 )
 
 const (
-	batchWords = 1024 // that an urgent batch may have, however small the window is
-	minTimeout = 100 * time.Millisecond
-	maxTimeout = 800 * time.Millisecond // after repeated losses; a slow copy can raise it further
+	batchWords = 1024                   // batchWords is how many words an urgent batch may have, however small the window is.
+	minTimeout = 100 * time.Millisecond // minTimeout is the shortest time after which a batch is repeated.
+	maxTimeout = 800 * time.Millisecond // maxTimeout is the timeout after repeated losses. A slow receiver can raise it further.
 
-	// longestWait bounds what a slow copy can raise the timeout to. An answer that took longer
-	// was held up by an outage, and the next batch may be lost with the old connection.
+	// longestWait bounds the timeout for a slow receiver. An answer that took longer was held up by an outage, and the next batch
+	// may be lost with the old connection.
 	longestWait = 6 * time.Second
 )
 
-// stream sends the changes of a table to another node, in numbered batches, one at a time. A
-// batch has the present state of every count that changed since it was last acknowledged. So
-// lost, late and duplicate batches do no harm: the receiver ignores numbers that do not
-// increase. All times of a stream are on the steady clock.
+// stream sends the changes of a table to another node, in numbered batches, one at a time. A batch has the present words of
+// changed counts, not their differences. So lost, late and duplicate batches do no harm: the sender repeats a count until it is
+// acknowledged, and the receiver ignores numbers that do not increase. All times of a stream are on the steady clock.
+//
+// A stream has three uses, and each needs only some of the fields. lease.replica keeps the replica up to date, counts the units
+// that a crash would lose, and tracks the replica's revocation. lease.next builds a new copy, and becomes lease.replica once a
+// batch with makesReplica is acknowledged. An [offer] sends a copy to the holder, and needs only the batches, their timing and
+// chunks.
 type stream struct {
 	to       rpc.Node      // to is the receiver. It is zero if the stream does not exist.
 	dirty    changes       // dirty has the counts whose present state the receiver has not acknowledged.
@@ -69,7 +73,7 @@ func newCopy(to rpc.Node) stream {
 	return s
 }
 
-// revise notes that the lineage has changed.
+// revise notes that the lineage has changed, so that the receiver gets all of it again.
 func (s *stream) revise() { s.stale, s.chunks = s.exists(), lineageChunks{} }
 
 // lags reports whether the receiver lacks anything.
@@ -88,8 +92,8 @@ func (s *stream) change(fingerprint uint64, units, now int64) {
 	}
 }
 
-// lost returns a stream to no node, which replaces one whose receiver is lost. It still counts
-// the changes that no other node has.
+// lost returns the stream that replaces s when its receiver is lost. That stream has no receiver, but still counts the changes
+// that no other node has.
 func (s *stream) lost() stream { return stream{changedAt: s.changedAt, admitted: s.admitted} }
 
 // awaits reports whether the batch in flight has that number.
@@ -105,7 +109,7 @@ func (s *stream) isDue(now int64) bool {
 	return hasGathered && !s.dirty.empty()
 }
 
-// becomeDue notes that the stream wants to send.
+// becomeDue notes that the stream has begun to send the changes of a beat.
 func (s *stream) becomeDue(now int64) {
 	if !s.due {
 		s.due, s.dueAt = true, now
@@ -119,7 +123,7 @@ func (s *stream) overdue(now int64) bool { return s.inFlight != 0 && now-s.sentA
 // now.
 func (s *stream) hurry() { s.timeout = min(s.timeout, minTimeout) }
 
-// send notes that a batch without words leaves.
+// send notes that a batch leaves, so far without words. If the batch repeats an overdue one, the timeout doubles.
 func (s *stream) send(number uint64, now int64) {
 	switch {
 	case s.inFlight == 0:
@@ -131,8 +135,7 @@ func (s *stream) send(number uint64, now int64) {
 	s.dirty.to = 0
 }
 
-// collect makes the next batch, with at most that many words of the table. It repeats what an
-// overdue batch had.
+// collect makes the next batch, with at most most words of the table. The batch includes the counts of an overdue batch again.
 func (s *stream) collect(from *shard.Table, number uint64, now int64, most int) []rpc.Word {
 	s.send(number, now)
 	fingerprints, begins := s.dirty.batch(most)
@@ -150,8 +153,7 @@ func (s *stream) collect(from *shard.Table, number uint64, now int64, most int) 
 	return words
 }
 
-// acknowledge notes that the receiver has a batch, and reports whether it was the batch in
-// flight.
+// acknowledge notes that the receiver has a batch, and reports whether that was the batch in flight.
 func (s *stream) acknowledge(number uint64, now int64) bool {
 	if s.inFlight == 0 {
 		return false
@@ -188,19 +190,18 @@ func (s *stream) endRound() {
 	}
 }
 
-// measure learns from the late answer to an earlier batch. That batch was not lost: the receiver
-// takes longer than the timeout. Without a longer one, the stream would repeat batches for ever
-// and never see the answer to the latest in time.
+// measure learns from the late answer to an earlier batch. That batch was not lost: the receiver just takes longer than the
+// timeout. Without a longer timeout, the stream would repeat batches for ever, and each answer would be outdated when it arrives.
 func (s *stream) measure(number uint64, now int64) {
 	switch {
 	case number == s.timed:
 		s.learnTimeout(s.timeout, now-s.timedAt)
-	case number > s.timed: // the timed batch was lost
+	case number > s.timed: // The timed batch was lost, so time the present one.
 		s.timed, s.timedAt = s.inFlight, s.sentAt
 	}
 }
 
-// learnTimeout sets the timeout to twice the time that the receiver took, and at least least.
+// learnTimeout sets the timeout to twice the time that the receiver took, but not below least.
 func (s *stream) learnTimeout(least time.Duration, took int64) {
 	s.trip = min(time.Duration(took), longestWait/2)
 	s.timeout = max(least, 2*s.trip)

@@ -12,13 +12,14 @@ const (
 	surveyPause = 10 * time.Millisecond
 	// longestSurvey bounds the age of the answers on which a node opens a partition or takes it over.
 	longestSurvey = unreachableAfter
-	// joiningFor is how long a partition stays without a holder for the sake of joining members. New views do not
-	// extend it, or a member that keeps restarting would hold up the others.
+	// joiningFor is how long an owner leaves a partition without a holder because joining members may become its owner. New views
+	// do not extend that time, or a member that keeps restarting would hold up the others.
 	joiningFor = 2 * time.Second
 )
 
-// survey asks all nodes that may have a partition about it, to find its holder. A node looks at the answers so far
-// after each [Detector.RelayTimeout]. If they lead nowhere, the survey keeps them and goes on, but its calls do not wait.
+// survey is a search for the holder, which asks all nodes that may have the partition. The searching node reviews the answers
+// after each [Detector.RelayTimeout]. If they are not conclusive, the survey keeps them and goes on, but calls stop waiting for
+// it.
 type survey struct {
 	// number identifies the survey, and the answers repeat it. It is 0 if no survey is under way.
 	number uint64
@@ -52,22 +53,23 @@ type finding struct {
 	replaced bool     // replaced is true if that holder has started again since.
 }
 
-// search lets the owner look for the holder while no call needs it. Each node owns many partitions, and every view
-// changes the owners, so surveys of all nodes would keep a large cluster busy.
+// search lets the owner look for the holder while no call needs it. It backs off, and asks only the last known holder if that
+// still answers. Each node owns many partitions, and every view changes the owners, so surveys of all nodes would keep a large
+// cluster busy.
 func (p *Partition) search() {
 	if p.survey.number != 0 || p.awaitsJoining() || !p.searching.try(p.now) {
 		return
 	}
 	if p.holderAnswers() {
-		p.beginSurvey(nil) // the others are asked only if that node is no longer the holder
+		p.beginSurvey(nil) // The others are asked only if that node is no longer the holder.
 		return
 	}
 	p.startSurvey()
 }
 
-// awaitsJoining reports whether this node knows nothing of the partition, and the owner is likely to change again in a
-// moment. Of nodes that start together, each would otherwise open all partitions before it sees that the others are
-// active. A node with a copy does not wait: a member that failed meanwhile would put that copy in doubt.
+// awaitsJoining reports whether the owner should postpone its search, because it knows nothing of the partition and joining
+// members will probably change the owner. If nodes start together, each would otherwise open all partitions before it sees that
+// the others are active. A node with a copy does not wait, because a member that failed meanwhile might have had a newer copy.
 func (p *Partition) awaitsJoining() bool {
 	isUnknown := p.role == roleNone && p.holder.IsZero()
 	if !isUnknown || !p.peers.Placement().has(Joining) {
@@ -88,7 +90,7 @@ func (p *Partition) startSurvey() {
 	}
 }
 
-// beginSurvey asks these nodes and the last known holder.
+// beginSurvey asks the given nodes and the last known holder, unless a survey has ended within surveyPause.
 func (p *Partition) beginSurvey(nodes []rpc.Node) {
 	s := &p.survey
 	if s.endedAt != 0 && p.now-s.endedAt < int64(surveyPause) {
@@ -121,7 +123,7 @@ func (p *Partition) expectsAnswer(s *survey) bool {
 	return false
 }
 
-// continueSurvey takes up a survey that has just ended, so that late answers still count.
+// continueSurvey resumes a survey that endSurvey has just ended, so that late answers still count.
 func (p *Partition) continueSurvey(s *survey) {
 	p.survey = *s
 	p.survey.reviewedAt = p.now
@@ -130,14 +132,14 @@ func (p *Partition) continueSurvey(s *survey) {
 	}
 }
 
-// awaitSlowNodes continues a survey whose answers lead nowhere, if further ones may come in time.
+// awaitSlowNodes continues a survey whose answers are not conclusive, if further answers may come in time.
 func (p *Partition) awaitSlowNodes(s *survey) {
 	if p.expectsAnswer(s) && p.now-s.startedAt < int64(longestSurvey) {
 		p.continueSurvey(s)
 	}
 }
 
-// awaitNewMembers asks the possible holders that the survey lacks, such as those that have joined during it.
+// awaitNewMembers asks the possible holders that the survey has not asked yet, such as members that have joined meanwhile.
 func (p *Partition) awaitNewMembers(s *survey) {
 	for _, n := range p.peers.possibleHolders(p.now) {
 		if _, answered := s.found[n]; !answered && !s.awaited[n] {
@@ -162,12 +164,11 @@ func (p *Partition) askStatusOf(n rpc.Node, s *survey) {
 	p.sendMessage(n, m)
 }
 
-// onAskStatus answers a survey. The answer also tells whether the cluster has lost members, so that a node that finds no copy
-// knows whether counts are lost. If so, the stamp's Clock is the time of that loss, and its Number is how long the counts would
-// last.
+// onAskStatus answers a survey with this node's role and the holder that it knows. The answer also reports whether the cluster
+// has lost a member, so that a node that finds no copy knows whether counts are lost.
 //
-// While views differ, two owners may ask each other. Both would open the partition, each on an answer that the other
-// has outdated. So the one with the higher name answers only after its survey, and the other gives way.
+// While views differ, two owners may survey each other. Both would open the partition, each relying on an answer that is outdated
+// by then. So the owner with the higher name answers only after its own survey, and the other one gives way.
 func (p *Partition) onAskStatus(from rpc.Node, m *rpc.Message) {
 	if rivals := p.survey.mayOpen && m.Flags&flagMayOpen != 0; rivals {
 		if p.isOwner() && p.peers.self.Name > from.Name {
@@ -186,6 +187,8 @@ func (p *Partition) onAskStatus(from rpc.Node, m *rpc.Message) {
 	p.sendMessage(from, reply)
 }
 
+// onStatusReply handles the answer to a survey, or to askHolder. A survey ends early if a node without the lease finds a node
+// with it.
 func (p *Partition) onStatusReply(from rpc.Node, m *rpc.Message) {
 	f := finding{role(m.Flags &^ flagReplaced), m.Epoch, m.Node, m.Flags&flagReplaced != 0}
 	if m.Stamp.Lineage != 0 {
@@ -226,6 +229,7 @@ type findings struct {
 	granted bool  // granted is true if a node is granting the lease to this one.
 }
 
+// sumUp summarizes the answers. epoch is the highest epoch that this node knows itself.
 func (s *survey) sumUp(self rpc.Node, epoch uint64) *findings {
 	f := &findings{latest: claim{epoch: epoch}}
 	for n, a := range s.found {
@@ -258,8 +262,9 @@ func (a claim) orBetter(b claim) claim {
 	return a
 }
 
-// endSurvey acts on the answers. A node that has not answered may be the holder, so this node
-// opens nothing before all have answered.
+// endSurvey acts on the answers. In order of preference, it follows a node with the lease, has a replica take over, recovers the
+// partition from other copies, or opens it. A node that has not answered may be the holder, so the last two need the answers of
+// all nodes.
 func (p *Partition) endSurvey() {
 	s := p.survey
 	p.survey = survey{endedAt: p.now}
@@ -303,17 +308,18 @@ func (p *Partition) endSurvey() {
 	case !complete:
 		p.awaitSlowNodes(&s)
 		if p.survey.number != 0 {
-			return // calls wait for their time
+			return // The calls keep waiting until their time is up.
 		}
 	case !s.mayOpen || !p.shouldOpen():
-	case p.claim().beats(s.known): // a holder has turned up meanwhile, so the next survey asks it
+	case p.claim().beats(s.known): // A holder has turned up meanwhile, so the next survey asks it.
 	case p.isOutdated(&s, f.latest):
 		p.learnHolder(f.latest)
 	case f.copies:
 		p.recoverFrom(s.found, f.latest.epoch+1)
 		return
 	default:
-		if f.latest.epoch > 0 && !p.peers.HasBroken() { // it had a holder that left before this node saw it active
+		// The partition had a holder that left before this node saw it active.
+		if f.latest.epoch > 0 && !p.peers.HasBroken() {
 			p.peers.learnBreak(p.now, 0)
 		}
 		p.open(f.latest.epoch + 1)
@@ -321,17 +327,17 @@ func (p *Partition) endSurvey() {
 	p.reroute = true
 }
 
-// isOutdated reports whether a node may have got the lease after its answer: another answer names it as the holder in
-// an epoch that is news to both. The next survey asks it again.
+// isOutdated reports whether a node may have got the lease after it answered. That is the case if another answer names it as the
+// holder, in an epoch that neither it nor this node knew. The next survey asks it again.
 func (p *Partition) isOutdated(s *survey, latest claim) bool {
 	own, answered := s.found[latest.node]
 	return answered && latest.epoch > max(own.epoch, p.epoch)
 }
 
-// shouldOpen reports whether this node is the one to open the partition if no node has it.
+// shouldOpen reports whether this node must open the partition if no node holds it.
 func (p *Partition) shouldOpen() bool { return p.isOwner() || p.leavesLast() }
 
-// leavesLast reports whether this node leaves a cluster in which no other can hold partitions.
+// leavesLast reports whether this node is leaving a cluster in which no other node can hold partitions.
 func (p *Partition) leavesLast() bool {
 	return p.peers.Placement().Leaving && len(p.peers.possibleHolders(p.now)) == 0
 }
@@ -352,7 +358,7 @@ func (p *Partition) onSuggestTakeover(_ rpc.Node, m *rpc.Message) {
 	}
 }
 
-// askHolder asks the holder of this replica whether it really is the holder.
+// askHolder asks the holder of this replica whether it really has the lease, because other nodes have found no holder.
 func (p *Partition) askHolder() {
 	if p.leaseQuery == 0 {
 		p.leaseQuerying = backOff{}

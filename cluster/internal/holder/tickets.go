@@ -6,20 +6,21 @@ import (
 	"weir/leaky"
 )
 
-// A release waits for the replica, because a slot that returned after a failure would stay occupied until its hold ends.
-// But a slot that was taken and released between two batches has never left this node. Nothing can bring it back, so its
-// release need not wait.
+// The answer to the release of a slot waits for the replica. Otherwise a failure could bring the slot back, and it would stay
+// occupied until its hold ends. But a slot that was taken and released between two batches has never left this node. Nothing can
+// bring it back, so its release need not wait.
 
-// maxUncopied bounds the tickets that a partition remembers. The releases of further ones wait.
+// maxUncopied bounds the tickets that a partition remembers. The releases of further tickets wait for the replica.
 const maxUncopied = 64
 
+// ticket identifies an occupied slot: the fingerprint of its count, and the number in leaky.Check.Ticket.
 type ticket struct{ fingerprint, number uint64 }
 
 // uncopied has tickets whose slots were taken since words last went to a copy or the disk.
 type uncopied []ticket
 
-// note remembers the ticket of an action that has changed words, if that action took a slot. A repeated take changes no words,
-// unless its count has a penalty.
+// note remembers the ticket of an action that has changed words, if that action took a slot. The repetition of an earlier take
+// must not be remembered. It changes no words unless its count has a penalty, so note skips such counts.
 func (u *uncopied) note(action leaky.Action, check *leaky.Check) {
 	if !action.Takes() || check.Penalty != nil || !check.Rule.Traits().Tickets {
 		return

@@ -10,11 +10,12 @@ import (
 	"weir/shard"
 )
 
-// unsaved is what the disk lacks. The disk need not have the rise of a word that soon expires. It must have all counts, or they
-// would not fit their version, and every lowered word, or an older one would return.
+// unsaved is what the disk lacks of a partition. The disk must get every tally, or the tallies would not fit their version. It
+// must also get every lowered word, or an older and fuller word would return. It need not get the rise of a word that soon
+// expires.
 //
-// While there is a replica, takes and charges mark nothing here, which would cost each of them a cache miss. Their
-// counts are marked when they leave the replica's stream.
+// While there is a replica, takes and charges mark nothing here, which would cost each of them a cache miss. Their counts are
+// marked when they leave the replica's stream, or when Unsaved finds them there.
 type unsaved struct {
 	marks           // marks has the fingerprints of the words that the disk lacks.
 	revised   bool  // revised is true if the disk lacks the present lineage.
@@ -22,11 +23,11 @@ type unsaved struct {
 	clearedAt int64 // clearedAt is when this node deleted the copy that the disk has, on the deciding clock, or 0.
 }
 
-// KeepCleared is how long an obsolete copy stays in memory, and then on the disk. The nodes with the newer copies
-// have saved those by then.
+// KeepCleared is how long an obsolete copy stays in memory, and then how long it stays on the disk. By then, the nodes with the
+// newer copies have saved theirs.
 const KeepCleared = time.Second
 
-// lasts reports whether a rise to this word must reach the disk.
+// lasts reports whether a rise to this word must reach the disk: the word is a tally, or lives for at least [merge.Lasting].
 func lasts(w leaky.Word, at int64) bool {
 	return leaky.IsTally(w) || int64(w)-at >= int64(merge.Lasting)
 }
@@ -36,11 +37,11 @@ func (p *Partition) mustSave(action leaky.Action, check *leaky.Check, fingerprin
 	switch kind := check.Rule.Traits(); {
 	case check.Penalty != nil && check.Penalty.Has(fingerprint):
 		return true
-	case kind.Tickets: // even a release raises the words of a seat
+	case kind.Tickets: // Even a release raises the words of a slot, so only the hold matters.
 		return check.Rule.Window() >= merge.Lasting
 	case action.GivesBack():
 		return true
-	case kind.Cells > 0: // its counts mean nothing without its instants, however soon those expire
+	case kind.Cells > 0: // Its tallies mean nothing without its instants, however soon those expire.
 		return true
 	case p.lease.replica.exists():
 		return false
@@ -48,7 +49,7 @@ func (p *Partition) mustSave(action leaky.Action, check *leaky.Check, fingerprin
 	return lasts(p.table.Get(fingerprint), at)
 }
 
-// markLasting marks the words that must reach the disk.
+// markLasting marks the words of a batch that must reach the disk.
 func (p *Partition) markLasting(words []rpc.Word) {
 	if !p.logged {
 		return
@@ -74,7 +75,8 @@ func (p *Partition) markUnsent() {
 	}
 }
 
-// replaceReplica replaces the stream to the replica.
+// replaceReplica replaces the stream to the replica. It first marks the old stream's changes for the disk, which would miss them
+// otherwise.
 func (p *Partition) replaceReplica(s stream) {
 	p.markUnsent()
 	p.lease.replica = s
@@ -87,12 +89,12 @@ func (u *unsaved) bound(t *shard.Table) {
 	}
 }
 
-// KeepChangeLog makes the partition note its changes for [Partition.Unsaved]. If the disk does not have the
-// present state, whole must be true.
+// KeepChangeLog makes the partition note its changes for [Partition.Unsaved]. whole must be true if the disk does not have the
+// present state. The first delta then has the whole partition.
 func (p *Partition) KeepChangeLog(whole bool) { p.logged, p.unsaved = true, unsaved{replaces: whole} }
 
-// Unsaved returns what has changed since its last call, and false if nothing has. It says nothing about an
-// incomplete copy, because the old one on the disk is of more use.
+// Unsaved returns what has changed since its last call, and false if nothing has. It returns nothing for an incomplete copy,
+// because the old copy on the disk is of more use.
 func (p *Partition) Unsaved(at int64) (merge.Delta, bool) {
 	u := &p.unsaved
 	if p.role == roleNone && u.clearedAt != 0 && at-u.clearedAt >= int64(KeepCleared) {
@@ -124,7 +126,7 @@ func (p *Partition) Unsaved(at int64) (merge.Delta, bool) {
 	return delta, true
 }
 
-// Whole returns the table with its lineage, and false if this node has no complete copy.
+// Whole returns the table with its lineage, for a snapshot. It returns false if this node has no complete copy.
 func (p *Partition) Whole(at int64) (merge.Delta, bool) {
 	if !p.hasCopy() {
 		return merge.Delta{}, false
@@ -134,9 +136,9 @@ func (p *Partition) Whole(at int64) (merge.Delta, bool) {
 	return merge.Delta{Partition: p.id, Replaces: true, Revises: true, Lineage: p.storedLineage(), Words: all}, true
 }
 
-// storedLineage returns the lineage for the disk. Each start freezes all words in a part. A single node stores such
-// parts folded, as they soon will be, so that its files do not grow while it keeps crashing. In a cluster, the
-// parts leave out what they repeat.
+// storedLineage returns the lineage in the form for the disk. Each start freezes all words in a new part, so the files of a node
+// that keeps crashing would grow. A single node therefore stores its parts folded, as they soon will be. In a cluster, each part
+// leaves out what it repeats of the previous one.
 func (p *Partition) storedLineage() merge.Lineage {
 	lineage := p.lineage.Clone()
 	lineage.Fold(p.peers.isOnlySelf)
@@ -146,9 +148,10 @@ func (p *Partition) storedLineage() merge.Lineage {
 	return lineage
 }
 
+// hasCopy reports whether this node has a complete copy of the partition, in any role.
 func (p *Partition) hasCopy() bool { return p.role != roleNone && !p.copy.partial }
 
-// words returns the live words that are wanted.
+// words returns the live words of the table for which wanted returns true.
 func words(t *shard.Table, at int64, wanted func(fingerprint uint64, w leaky.Word) bool) []merge.Word {
 	found := make([]merge.Word, 0, t.Len())
 	t.Range(at, func(fingerprint uint64, w leaky.Word) bool {
@@ -168,7 +171,7 @@ func (p *Partition) Restore(fingerprint uint64, word leaky.Word, at int64) {
 	p.copy.restored = true
 }
 
-// Replay applies a record from the disk, after all calls of Restore.
+// Replay applies a delta from the disk. Call it after all calls of Restore.
 func (p *Partition) Replay(delta *merge.Delta, at int64) {
 	if delta.Alone {
 		p.restoreLocal(&delta.Lineage, at)
@@ -178,7 +181,7 @@ func (p *Partition) Replay(delta *merge.Delta, at int64) {
 		p.table.Clear()
 		p.table.Reserve(len(delta.Words), at)
 	} else if p.role == roleNone && delta.Lineage.Head.Number != 0 && (len(delta.Words) > 0 || !delta.Revises) {
-		return // changes of a copy that was deleted before the snapshot got to it
+		return // These are changes of a copy that was deleted before the snapshot reached it.
 	}
 	for _, w := range delta.Words {
 		p.table.Set(w.Fingerprint, w.Word, at)
@@ -196,7 +199,8 @@ func (p *Partition) Replay(delta *merge.Delta, at int64) {
 	}
 }
 
-// EndReplay says when the disk was last written, and what the [Detector.MemberIDs] was then.
+// EndReplay completes the loading of the disk. saved is when the disk was last written, and memberIDs is what
+// [Detector.MemberIDs] returned then.
 func (p *Partition) EndReplay(saved int64, memberIDs []uint32) {
 	if lineage := &p.lineage; lineage.Known() && lineage.Saved == 0 {
 		lineage.Saved, lineage.Folded.Members = saved, slices.Clone(memberIDs)

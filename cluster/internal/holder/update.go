@@ -8,15 +8,15 @@ import (
 	"weir/rpc"
 )
 
-// A copy must always have a lineage that fits its words, or a merge would count units twice or not at all. So
-// after a revision of the lineage, a copy stages the batches until it has the new lineage and all changed words. Then it stores
-// them in one step.
+// A copy must always have a lineage that fits its words, or a merge would count units twice or not at all. So after a revision of
+// the lineage, a copy stages the batches until it has the new lineage and all changed words. Then it stores them in one step. The
+// holder signals that moment by putting the version's number into the stamp of the batch that has all the rest.
 
-// fullBatch is the bytes of the largest batch.
+// fullBatch is the size of the largest batch in bytes.
 const fullBatch = rpc.MaxChunk + rpc.MaxWords*wordBytes
 
-// nextUpdate returns the next batch for a copy, with at most that many bytes. The lineage goes first, because words may
-// change again.
+// nextUpdate returns the next batch for a copy, with at most that many bytes. A revised lineage goes before the words, because
+// words may change again meanwhile.
 func (p *Partition) nextUpdate(s *stream, kind rpc.MessageKind, bytes int) rpc.Message {
 	m := rpc.Message{Kind: kind, Epoch: p.epoch, Number: p.nextNumber(), Stamp: p.stamp()}
 	hasLineage := true
@@ -46,14 +46,14 @@ func (p *Partition) nextUpdate(s *stream, kind rpc.MessageKind, bytes int) rpc.M
 // tinyCopy is the number of words that the first batch of a copy may have.
 const tinyCopy = 4
 
-// firstUpdate returns the first batch of a new copy. That batch tells a former holder to step down, so it must not wait. A node
-// that has a copy to offer ignores it. So the batch is empty, unless the partition is tiny.
+// firstUpdate returns the first batch of a new copy. That batch makes a former holder step down, so it must not wait for the
+// window. A node that has a copy to offer ignores the batch. For both reasons it is empty, unless the partition is tiny.
 func (p *Partition) firstUpdate(s *stream) rpc.Message {
 	if s.dirty.countUpTo(tinyCopy+1)+p.lineage.Words()+p.lineage.Journal.Entries() <= tinyCopy {
 		return p.nextUpdate(s, update, minWindow)
 	}
 	m := rpc.Message{Kind: update, Epoch: p.epoch, Number: p.nextNumber(), Stamp: p.stamp()}
-	m.Stamp.Size = 1 // a lineage follows; only the size in its last batch matters
+	m.Stamp.Size = 1 // This announces a lineage. Only the size in the last batch matters.
 	s.chunks = lineageChunks{}
 	s.send(m.Number, p.now)
 	return m
@@ -94,13 +94,14 @@ func (p *Partition) store(m *rpc.Message) bool {
 	return true
 }
 
-// stage stores a batch that comes with a revised lineage.
+// stage keeps a batch that comes with a revised lineage, and stores all staged batches when the last one arrives. It returns
+// false if a chunk is missing, or the lineage is invalid.
 func (p *Partition) stage(m *rpc.Message) bool {
 	c := &p.copy
 	if !c.chunks.add(&m.Stamp) {
 		return false
 	}
-	if c.partial { // there is no lineage to fit yet
+	if c.partial { // A new copy has no lineage yet that its words would have to fit.
 		p.storeBatch(m.Words, false)
 	} else {
 		c.staged = append(c.staged, m.Words...)
@@ -119,7 +120,7 @@ func (p *Partition) stage(m *rpc.Message) bool {
 	return true
 }
 
-// lacksMerge reports whether the holder's lineage has taken in another one that this copy lacks.
+// lacksMerge reports whether the holder's lineage has merged a version that this copy lacks.
 func (p *Partition) lacksMerge(lineage *merge.Lineage) bool {
 	versions := slices.Clone(lineage.Folded.Versions)
 	for _, part := range lineage.Parts {
@@ -138,7 +139,7 @@ func (p *Partition) storeBatch(words []rpc.Word, merged bool) {
 	p.inherit(p.table, func() { p.storeWords(words) })
 }
 
-// storeWords replaces counts.
+// storeWords overwrites counts with the holder's words, and marks them for the disk if necessary.
 func (p *Partition) storeWords(words []rpc.Word) {
 	for _, w := range words {
 		p.table.Prefetch(w.Fingerprint)

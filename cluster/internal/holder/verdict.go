@@ -41,27 +41,27 @@ func (v verdict) opensCircuit() bool {
 // givesUp reports whether this node stops waiting for the peer although it answers, and may take over its partitions.
 func (v verdict) givesUp() bool {
 	switch {
-	case v.peerComplains: // each would keep taking partitions from the other
+	case v.peerComplains: // Each node would keep taking partitions from the other.
 		return false
-	case v.leaving: // it would take back what it has just handed over
+	case v.leaving: // This node would take back what it has just handed over.
 		return false
 	}
 	return v.peer == peerSlow && v.self == selfWell
 }
 
-// complains reports whether this node tells the peer that it is slow. A stall must not interrupt that: across a late link,
-// the peer takes over as soon as the complaint ends.
+// complains reports whether this node's pongs carry flagComplaint. A stall of this node must not interrupt a complaint: across a
+// late link, the peer takes over as soon as the complaint ends.
 func (v verdict) complains() bool { return v.peer == peerSlow && v.self != selfLate }
 
-// withholdsLease reports whether this node keeps a lease that the view assigns to the peer. Its own state does not
+// withholdsLease reports whether this node keeps a lease that the view assigns to the peer. This node's own state does not
 // matter, or it would hand the lease back after each of its stalls.
 func (v verdict) withholdsLease() bool {
 	switch {
 	case v.silent:
 		return true
-	case v.peerComplains: // the peer is no slower than this node
+	case v.peerComplains: // The peer is no slower than this node.
 		return false
-	case v.leaving: // the peer would take over a little later anyway
+	case v.leaving: // The peer would take over a little later anyway.
 		return false
 	}
 	return v.peer == peerSlow
@@ -82,8 +82,8 @@ func (d *Detector) judge(now int64, c *contact, self selfState) verdict {
 	}
 }
 
-// verdictOn returns the present verdict on a peer. It first notices a pause of this node, which the next beat would
-// notice too late: the caller would blame the peer for the silence, or trust a lease that is lost.
+// verdictOn returns the present verdict on a peer. It first checks for a pause of this node, which the next beat would notice too
+// late: the caller would blame the peer for the silence, or trust a lease that is lost.
 func (d *Detector) verdictOn(now int64, n rpc.Node) verdict {
 	d.CountPauses(now)
 	d.mu.Lock()
@@ -100,8 +100,8 @@ func (d *Detector) unresponsive(now int64, n rpc.Node) bool {
 	return v.silent || v.givesUp()
 }
 
-// failed reports whether a holder has failed, given that a call to it has. The call was this node's own if tried is set.
-// That is proof enough, unless this node suspects itself.
+// failed reports whether a holder has failed, given that a call to it has. tried is true if that call was this node's own, which
+// is proof enough unless this node suspects itself.
 func (d *Detector) failed(now int64, n rpc.Node, tried bool) bool {
 	v := d.verdictOn(now, n)
 	if v.silent || v.givesUp() {
@@ -119,7 +119,7 @@ func (d *Detector) Patience(now int64, n rpc.Node, waited time.Duration) time.Du
 	if d.judge(now, c, d.assessSelf(now)).givesUp() || d.deaf(now, c) {
 		return 0
 	}
-	silence := d.silence(now, c.heardAt) // even a resting peer must answer a call
+	silence := d.silence(now, c.heardAt) // Use heardAt, because even a resting peer must answer a call.
 	return min(d.limits(c).Call-silence, d.normalLimits.Deaf-waited)
 }
 
@@ -128,7 +128,7 @@ func (d *Detector) deaf(now int64, c *contact) bool {
 	return c.unanswered != 0 && now-c.unanswered >= int64(d.normalLimits.Deaf)
 }
 
-// reviewComplaints notes the members that may take over from this node, because they find it slow, and it does not find them
+// reviewComplaints publishes the members that may take over from this node, because they find it slow while it does not find them
 // slow. [Peers.Bypassed] reads them. The caller must hold mu.
 func (d *Detector) reviewComplaints(now int64) {
 	var complainers []rpc.Node

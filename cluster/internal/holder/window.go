@@ -4,11 +4,11 @@ import "time"
 
 const (
 	minWindow = 2 << 10       // minWindow is the smallest regular window in bytes. At 5 Mbit/s they take 3 ms.
-	maxWindow = 1 << 20       // maxWindow is half of what package rpc queues.
+	maxWindow = 1 << 20       // maxWindow is half of what package rpc queues for one connection.
 	drained   = 256           // drained is a near peer's window while its queue drains. More would be a queue of its own on a narrow link.
 	fairStep  = minWindow / 4 // fairStep is added to each result, so that windows that share a link become equal.
 
-	minPeriod = 2 * Beat               // minPeriod is the shortest period of estimates, because changes leave in bursts.
+	minPeriod = 2 * Beat               // minPeriod is the shortest period of measurements, because changes leave in bursts.
 	baseLasts = 500 * time.Millisecond // baseLasts is how long a short base lasts on average without confirmation.
 	baseStep  = 5 * time.Millisecond   // baseStep is how far one answer may raise the base beyond doubling it.
 	nearBase  = 20 * time.Millisecond  // nearBase is the base below which a peer counts as near.
@@ -27,7 +27,7 @@ const (
 //	delivery rate  a sample's load divided by the time that it took; period.carried comes from the average rate
 //	max filter     size takes the best result of this period and the one before
 type sendWindow struct {
-	// this and before have the estimates of the current period and of the previous one.
+	// this and before have the results of the current period and of the previous one.
 	this, before period
 	// periodEnd is when the current period ends, on the steady clock. Periods also end without answers, and the window then
 	// shrinks, because the link may have changed.
@@ -43,14 +43,14 @@ type sendWindow struct {
 	queue  time.Duration // queue is what this window added to the last round trip, or 0 if that is unknown.
 }
 
-// period holds the estimates from the answers of a few round trips.
+// period holds the results from the answers of a few round trips.
 type period struct {
 	best    int // best is the largest window, in bytes, that an answer of the period has suggested.
 	carried int // carried is how many bytes the link carries before an answer is late, at the average rate of the period.
 }
 
-// size returns the window in bytes. Current changes may fill it twice, unless that has just made an answer late:
-// a crash loses those that wait, and jitter makes the estimate too low.
+// size returns the window in bytes. It is twice as large for the replica's changes as for bulk batches, because a crash loses the
+// changes that wait, and jitter makes the measured window too low. That does not apply after an answer has been late.
 func (w *sendWindow) size(now int64, p priority) int {
 	if w.baseExpired(now) {
 		if w.isNear() && w.isInUse(now) {
@@ -63,28 +63,29 @@ func (w *sendWindow) size(now int64, p priority) int {
 	if p != bulk && !w.madeLate {
 		size *= 2
 	}
-	if w.isNear() { // a token bucket lets a burst pass as if the link were quick
+	if w.isNear() { // A token bucket in the network lets a burst pass as if the link were quick.
 		size = min(size, max(w.this.carried, w.before.carried))
 	}
 	return min(max(size, minWindow), maxWindow)
 }
 
 // baseExpired reports whether the base must be measured again, because answers have long been slow. Either the link is full, or
-// the peer has become more distant or busy, which no smaller window cures. To tell which, the window lets the queue drain, as
-// BBR does. The windows of a node begin to drain at the same time, or each would measure the queue of the others.
+// the peer has become more distant or busy, which no smaller window cures. To distinguish the two, the window lets the queue
+// drain, as BBR does. All windows of a node begin to drain at the same time, or each would measure the queue of the others.
 func (w *sendWindow) baseExpired(now int64) bool {
 	expiry := time.Duration(w.baseAt) + max(baseLasts/2, 8*w.base)
 	return time.Duration(now).Truncate(baseLasts) > expiry
 }
 
-// isNear reports whether the base is short. Then it must be exact, or a full link would make answers late. Above a longer
-// base, jitter would pass for a queue.
+// isNear reports whether the base is short. A short base must be exact, or a full link would make answers late. With a longer
+// base, jitter would be mistaken for a queue.
 func (w *sendWindow) isNear() bool { return w.base < nearBase }
 
 func (w *sendWindow) isInUse(now int64) bool { return now-w.answeredAt < w.periodLength() }
 
 func (w *sendWindow) periodLength() int64 { return int64(max(minPeriod, 3*w.base)) }
 
+// advance begins a new period if the current one is over. If a further period has passed too, no earlier result counts.
 func (w *sendWindow) advance(now int64) {
 	if now < w.periodEnd {
 		return
@@ -106,11 +107,13 @@ type sample struct {
 	othersQueue time.Duration // othersQueue is the part of trip that the node's other windows may have caused.
 }
 
-// measure learns from an answer. late is the round trip at which heartbeats are late.
+// measure learns from an answer. It scales the answer's load to the size that would have kept the queue within the allowed delay,
+// and at most doubles it. late is the round trip at which heartbeats are late.
 func (w *sendWindow) measure(now int64, s sample, late time.Duration) {
-	if w.baseExpired(now) && w.isInUse(now) { // a window that drains must not forget its size
+	if w.baseExpired(now) && w.isInUse(now) { // A window that drains must not forget its size, so its period goes on.
 		w.periodEnd = now + w.periodLength()
-		w.this.carried, w.before.carried = 0, max(w.this.carried, w.before.carried) // a longer period would pass for a quicker link
+		// The sum of a longer period would be mistaken for a quicker link.
+		w.this.carried, w.before.carried = 0, max(w.this.carried, w.before.carried)
 	}
 	w.answeredAt = now
 	w.measureBase(now, s)
@@ -119,8 +122,10 @@ func (w *sendWindow) measure(now int64, s sample, late time.Duration) {
 		w.queue = s.trip - w.base
 	}
 	w.madeLate = s.trip >= max(late, 2*w.base)
-	allowed := max((late-w.base)/4, w.base/8)            // by which batches may prolong the round trip
-	isHealthy := s.trip < late/2 && s.load > 2*minWindow // the window neither causes trouble, nor has collapsed
+	// allowed is by how much batches may prolong the round trip.
+	allowed := max((late-w.base)/4, w.base/8)
+	// A window that neither causes delays nor has collapsed needs no new measurement of the base.
+	isHealthy := s.trip < late/2 && s.load > 2*minWindow
 	if isHealthy || s.trip <= w.least+allowed {
 		w.baseAt = now
 	}
@@ -135,10 +140,11 @@ func (w *sendWindow) measure(now int64, s sample, late time.Duration) {
 	}
 	w.advance(now)
 	w.this.best = max(w.this.best, int(result)+fairStep)
-	timely := w.base + late*3/4 // the last batch may exceed the window by a quarter
+	timely := w.base + late*3/4 // The last batch may exceed the window by a quarter.
 	w.this.carried += int(int64(s.freed) * int64(timely) / w.periodLength())
 }
 
+// measureBase updates the base. Any shorter round trip lowers it at once, but only an answer after a drain can raise it.
 func (w *sendWindow) measureBase(now int64, s sample) {
 	if w.baseAt == 0 {
 		w.least, w.base, w.baseAt = s.trip, s.trip, now
@@ -149,8 +155,9 @@ func (w *sendWindow) measureBase(now int64, s sample) {
 	if !isDrained {
 		return
 	}
-	alone := max(s.trip-s.othersQueue, w.base) // another window may have drained sooner, and filled the link again
-	w.base = min(alone, 2*w.base+baseStep)     // so it takes several answers to raise it far
+	// Another window may have drained sooner, and filled the link again.
+	alone := max(s.trip-s.othersQueue, w.base)
+	w.base = min(alone, 2*w.base+baseStep) // It takes several answers to raise the base far.
 	if w.base == alone {
 		w.baseAt = now
 	}

@@ -15,8 +15,8 @@ const askAgainAfter = 50 * time.Millisecond
 
 var errGone = errors.New("cluster: the member has failed or left")
 
-// Confirm runs an exchange with each living member at the same time, and returns the sorted names of those with which
-// it has failed. A member needs no confirmation if it fails or leaves meanwhile.
+// Confirm runs an exchange with each living member at the same time, and returns the sorted names of the members with which it
+// has failed. A member needs no confirmation if it fails or leaves meanwhile.
 func Confirm(m Members, exchange func(*RetryingPeer) error) (unconfirmed []string) {
 	living := Living(m)
 	errs := make([]error, len(living))
@@ -33,7 +33,8 @@ func Confirm(m Members, exchange func(*RetryingPeer) error) (unconfirmed []strin
 	return unconfirmed
 }
 
-// RetryingPeer is a member whose answers [Confirm] needs. Unlike a Peer, it follows the member to a new connection.
+// RetryingPeer is a member whose answers [Confirm] needs. Unlike a Peer, it repeats queries, and follows the member to a new
+// connection.
 type RetryingPeer struct {
 	Peer    Peer // Peer is the latest connection to the member.
 	members Members
@@ -48,7 +49,7 @@ func (r *RetryingPeer) Send(ctx context.Context, subject, text string) (string, 
 		switch {
 		case p == nil:
 			return "", errGone
-		case p.Greeted(): // otherwise its handshake is under way
+		case p.Greeted(): // Otherwise the handshake is still under way.
 			r.Peer = p
 			answer, err := p.QueryWithin(ctx, timing.Evidence, subject, text)
 			if err == nil {
@@ -63,7 +64,7 @@ func (r *RetryingPeer) Send(ctx context.Context, subject, text string) (string, 
 	}
 }
 
-// current returns the connection to a run of a member, or nil if that has failed or left.
+// current returns the connection to a run of a member, or nil if that run has failed or left.
 func current(m Members, node rpc.Node) Peer {
 	living := Living(m)
 	if i := slices.IndexFunc(living, func(p Peer) bool { return p.Node() == node }); i >= 0 {

@@ -20,28 +20,32 @@ type Local struct {
 	Closed <-chan struct{} // Closed is closed when the cluster closes.
 }
 
-// SavingClock reads the deciding clock first, so that time between the readings makes counts fuller, not emptier.
+// SavingClock reads both clocks for a file that is being saved. It reads the deciding clock first, so that time between the
+// readings makes counts fuller, not emptier.
 func (l Local) SavingClock() snapshot.Clock {
 	at := l.Clock()
 	return snapshot.Clock{Deciding: at, Wall: l.Wall().UnixNano()}
 }
 
-// LoadingClock reads the wall clock first, so that time between the readings makes loaded counts fuller, not emptier.
+// LoadingClock reads both clocks for a file that is being loaded. It reads the wall clock first, so that time between the
+// readings makes counts fuller, not emptier.
 func (l Local) LoadingClock() snapshot.Clock {
 	wall := l.Wall().UnixNano()
 	return snapshot.Clock{Deciding: l.Clock(), Wall: wall}
 }
 
-const _ = uint(snapshot.MaxText - blocks.MaxText) // compiles only if the text can hold all blocks
+const _ = uint(snapshot.MaxText - blocks.MaxText) // This compiles only if the text can hold all blocks.
 
-// Text returns the text of a snapshot or a backup: the size of the blocks, the blocks, and the note.
+// Text returns the text of a snapshot or a backup: the size of the blocks, the blocks, and the note. The note is opaque here; the
+// limiter keeps its calendars and former windows in it.
 func (l Local) Text(note string, clock snapshot.Clock) string {
 	blocked := l.Blocks.Encode(l.Blocks.Entries(), clock.Deciding)
 	text := string(binary.AppendUvarint(nil, uint64(len(blocked)))) + blocked + note
 	return text[:min(len(text), snapshot.MaxText)]
 }
 
-// ParseText returns the blocks and the note of a [Local.Text], less the time that has passed since it was saved.
+// ParseText returns the blocks and the note of a [Local.Text]. It shortens the blocks by the time that has passed since the text
+// was saved.
 func ParseText(text string, saved, now snapshot.Clock) (blocked []blocks.Entry, note string, err error) {
 	size, read := binary.Uvarint([]byte(text[:min(len(text), binary.MaxVarintLen64)]))
 	if read <= 0 || size > uint64(len(text)-read) {

@@ -1,5 +1,5 @@
-// Package membership is what the disk, the records and the backups may know of the cluster: its other members, and the
-// clocks and blocks of this node.
+// Package membership is the narrow view of the cluster that the packages disk, recordsync and backup get: its other members, and
+// the clocks and blocks of this node.
 package membership
 
 import (
@@ -11,7 +11,7 @@ import (
 	"weir/rpc"
 )
 
-// Members is the other members of the cluster.
+// Members gives access to the other members of the cluster.
 type Members interface {
 	// Peers returns all other members in a new slice, sorted by name. It includes those that have failed.
 	Peers() []Peer
@@ -20,14 +20,14 @@ type Members interface {
 	query.Server
 }
 
-// Peer is the connection to one run of a member. Peers can be compared.
+// Peer is the connection to one run of a member. Peers can be compared, and used as keys of a map.
 type Peer interface {
 	Node() rpc.Node
 	// Failed reports whether gossip lists the member as failed. Gossip may be wrong.
 	Failed() bool
 	// Silent reports whether no frame has arrived from the member lately.
 	Silent() bool
-	// Greeted reports whether a handshake with the member has ended.
+	// Greeted reports whether a handshake with the member has succeeded.
 	Greeted() bool
 	Query(ctx context.Context, subject, text string) (string, error)
 	QueryWithin(ctx context.Context, within time.Duration, subject, text string) (string, error)
@@ -49,10 +49,11 @@ func Named(m Members, name string) Peer {
 // Patience is how long work in the background waits for the answer of a peer that is only slow.
 const Patience = 4 * time.Second
 
-// Patiently sends queries to a peer. It repeats one that has timed out with more time, unless the peer is silent.
+// Patiently returns a sender of queries to a peer. The sender repeats a query that has timed out, once and with Patience as its
+// timeout, unless the peer is silent.
 func Patiently(p Peer) query.Sender {
 	return func(ctx context.Context, subject, text string) (string, error) {
-		answer, err := p.Query(ctx, subject, text) // package rpc counts errors
+		answer, err := p.Query(ctx, subject, text) // Package rpc counts errors.
 		if rpc.CodeOf(err) != rpc.CodeTimeout || ctx.Err() != nil || p.Silent() {
 			return answer, err
 		}

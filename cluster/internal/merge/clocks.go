@@ -10,14 +10,15 @@ import (
 
 // A merge trusts wall clocks in two places, and this file handles a wrong one in each.
 //
-// A node that loads its disk ages the words by the time that it was down. If its clock is ahead, it drops words that
-// should live, although its copy keeps the version. Begun ages with the words, so another copy reveals the error.
-// [Lineage.CorrectClocks] then gives the words back.
+// A node that loads its disk ages the words by the time that it was down. If its clock is ahead, it drops words that should still
+// live, although its copy keeps the version. Lineage.Begun ages with the words, so the comparison with another copy reveals the
+// error. [Lineage.CorrectClocks] then restores the words.
 //
-// An ID has the time at which its lineage began, by the clock of its node. If that is ahead, the lineage seems to lie
-// beyond the horizon of counts that include it. [Lineage.Expose] makes the merge ignore such times.
+// An ID has the time at which its lineage began, by the clock of its node. If that clock is ahead, the lineage seems to have
+// begun after the horizon of counts that really include it, and would be added to them again. [Lineage.Expose] makes the merge
+// ignore such times.
 
-// Age returns the time since the oldest lineage in h began, or 0 if that is unknown.
+// Age returns the time since the oldest lineage in l began, or 0 if that is unknown.
 func (l *Lineage) Age(now int64) time.Duration {
 	if l.Begun == 0 {
 		return 0
@@ -25,12 +26,13 @@ func (l *Lineage) Age(now int64) time.Duration {
 	return time.Duration(max(now-l.Begun, 0))
 }
 
-// OlderThan reports whether the lineage has aged more than a copy with that [Lineage.Age].
+// OlderThan reports whether this copy has aged more than another copy with that [Lineage.Age], beyond the error of clocks.
 func (l *Lineage) OlderThan(age time.Duration, now int64) bool {
 	return age > 0 && l.Age(now)-age > clockError
 }
 
-// CorrectClocks prepares a lineage and a sealed one for a merge, and reports whether it has revised the first.
+// CorrectClocks undoes the effects of wrong clocks on this lineage and the sealed other one, before they are merged. It calls
+// changed for each word that it changes in the table, and reports whether it has revised this lineage.
 func (l *Lineage) CorrectClocks(t *shard.Table, other *Lineage, now int64, changed func(fingerprint uint64)) (revised bool) {
 	if other.isMisdatedFor(l) {
 		other.Expose()
@@ -46,14 +48,16 @@ func (l *Lineage) CorrectClocks(t *shard.Table, other *Lineage, now int64, chang
 	case lead < -int64(clockError):
 		other.Parts, other.Begun = revive(other.Parts, l.Parts, -lead, now), l.Begun
 	case other.Saved > l.Head.begunAt()+int64(clockError):
-		// The copy cannot have been current after this lineage began, so it is its clock that is behind.
+		// The other copy cannot have been current after this lineage began. So the other's clock is behind, and our table has not
+		// aged too much.
 	case lead > int64(clockError):
 		revised = l.reviveTable(t, other, lead, now, changed) || revised
 	}
 	return revised
 }
 
-// reviveTable gives the table back the words that it has lost by ageing more than the other copy. by is the difference in age.
+// reviveTable restores the words that the table has lost by ageing more than the other copy. by is the difference in age. It
+// reports whether it has changed any word.
 func (l *Lineage) reviveTable(t *shard.Table, other *Lineage, by, now int64, changed func(fingerprint uint64)) (revised bool) {
 	l.Prune(t, now)
 	aged := l.Seal(t, nil, now).Parts
@@ -77,18 +81,18 @@ func (l *Lineage) reviveTable(t *shard.Table, other *Lineage, by, now int64, cha
 	for fingerprint, w := range instants(parts[frozen]) {
 		m.set(fingerprint, w)
 	}
-	if revised { // else a repeated offer would keep the replica behind for ever
+	if revised { // Revising for every repeated offer would keep the replica behind for ever.
 		l.Parts = parts[:frozen]
-		l.Journal.trackTable(t, now) // these units are no new takes
+		l.Journal.trackTable(t, now) // The restored units are no new takes.
 		l.Revise()
 	}
 	return revised
 }
 
-// revive returns the parts of a copy that has aged too much, with the words that those of a younger copy still have.
-// It undoes no refund or reset, unless the word would have expired anyway.
+// revive returns the parts of a copy that has aged too much, together with the words that the parts of a younger copy still have.
+// by is the difference in age. revive undoes no refund or reset, unless the word would have expired anyway.
 func revive(aged, young []Part, by, now int64) []Part {
-	var shared []Part // of aged
+	var shared []Part // shared has the aged parts that the young copy has too.
 	for i, p := range aged {
 		if slices.ContainsFunc(young, func(y Part) bool { return indexOf(aged, y) == i }) {
 			shared = append(shared, p)
@@ -97,8 +101,8 @@ func revive(aged, young []Part, by, now int64) []Part {
 	had, has := sum(shared), sum(young)
 	parts := slices.Clone(aged)
 	for i := range parts {
-		var same []Part    // of young
-		var inherited Part // the latest of young that this part builds on
+		var same []Part    // same has the young parts that correspond to this part.
+		var inherited Part // inherited is the latest young part that this part builds on.
 		for _, y := range young {
 			at := indexOf(aged, y)
 			if at == i {
@@ -127,8 +131,8 @@ func revive(aged, young []Part, by, now int64) []Part {
 // expiryRounding is how much later a count may expire because nodes have passed it on, each rounding up.
 const expiryRounding = int64(3 * time.Minute)
 
-// reviveInstants raises the aged words to the young ones, except those that are lower than ageing explains. Less than
-// a second is an error of measurement.
+// reviveInstants raises the aged words to the young ones. It leaves a word that is lower than ageing explains, because a refund
+// or reset has lowered it. A difference of up to a second is an error of measurement.
 func reviveInstants(aged, young map[uint64]leaky.Word, by, now int64) (words []Word) {
 	for fingerprint, w := range young {
 		own := max(int64(aged[fingerprint]), now)
@@ -142,14 +146,16 @@ func reviveInstants(aged, young map[uint64]leaky.Word, by, now int64) (words []W
 	return words
 }
 
-// indexOf returns the index of the part that has the latest lineage of another copy's part, or -1.
+// indexOf returns the index of the part that lists the latest lineage of other, which is a part of another copy. It returns -1 if
+// there is none.
 func indexOf(parts []Part, other Part) int {
 	return slices.IndexFunc(parts, func(p Part) bool {
 		return slices.ContainsFunc(p.Versions, func(v Version) bool { return v.ID == other.latest().ID })
 	})
 }
 
-// exposed is the horizon of a share that has no unknown counts itself, but may be included in any that has.
+// exposed is the special horizon of a share that has no counts of unknown origin itself, but may be included in any share that
+// has.
 const exposed = 1
 
 // Expose notes that counts without a lineage may include all present shares, whatever their IDs say. It reports
@@ -168,7 +174,7 @@ func (l *Lineage) Expose() bool {
 	return true
 }
 
-// isMisdatedFor reports whether a lineage lies beyond the other's horizon by its ID, but cannot have begun so late.
+// isMisdatedFor reports whether this lineage's ID lies beyond the other's horizon, although it cannot have begun so late.
 func (l *Lineage) isMisdatedFor(other *Lineage) bool {
 	horizon := other.origin().Horizon
 	if horizon <= exposed || l.Begun == 0 {
@@ -181,7 +187,7 @@ func (l *Lineage) isMisdatedFor(other *Lineage) bool {
 	return unrelated && l.Begun <= other.Begun && Version{ID: l.oldest()}.begun() > horizon
 }
 
-// origin returns the origin of all shares but the head's.
+// origin returns the joined origin of all shares except the head's.
 func (l *Lineage) origin() Origin {
 	all := l.Folded
 	for _, p := range l.Parts {
@@ -190,7 +196,7 @@ func (l *Lineage) origin() Origin {
 	return all
 }
 
-// oldest returns the ID of the oldest lineage that h lists.
+// oldest returns the ID of the oldest lineage that l lists.
 func (l *Lineage) oldest() uint64 {
 	id := l.Head.ID
 	for _, v := range l.origin().Versions {

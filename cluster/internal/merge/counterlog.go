@@ -6,19 +6,20 @@ import (
 	"weir/leaky"
 )
 
-// counterLog is a journal's log of one counter. Its times are on the deciding clock.
+// counterLog is a journal's log of the changes of one counter. Its times are on the deciding clock.
 type counterLog struct {
 	counter
 	// entries has the changes in the order of their times. Only the first can be a reset.
 	entries []entry
 	// cells has the units that the table had at the instant at. catchUp finds missed changes by comparing with them.
 	cells []cell
-	// at is the time of the latest entry, fork or merge. No new entry is earlier. It is 0 until the account has seen the table.
+	// at is the time of the latest entry, fork or merge. No new entry is earlier. It is 0 until the log has seen the table.
 	at int64
-	// until is when all units of the counter will have returned. The account can be dropped then.
+	// until is when all units of the counter will have returned. The log can be dropped then.
 	until int64
 }
 
+// cell is the number of units in one tally of a counter. A counter with a single tally has only the cell 0.
 type cell struct {
 	number int
 	units  int64
@@ -49,10 +50,10 @@ const (
 // maxUnits keeps sums from overflowing.
 const maxUnits = leaky.MaxTallyUnits
 
-// maxEntries bounds an account to which many lineages have written.
+// maxEntries bounds a log to which many lineages have written.
 const maxEntries = 256
 
-// add appends an entry. Nothing before a reset matters any more.
+// add appends an entry, and raises its time to that of the log if necessary. A reset replaces all earlier entries.
 func (log *counterLog) add(e entry) {
 	log.at = max(log.at, e.at)
 	e.at = log.at
@@ -73,10 +74,12 @@ func (log *counterLog) track(number int, units int64) {
 	log.cells = append(log.cells, cell{number, units})
 }
 
-// catchUp enters the changes that the account has missed up to an instant. A rise gets the earliest time at which it
-// may have happened, and a fall the latest, so that corrections remove all that they may have concerned.
+// catchUp enters the changes that the log has missed up to an instant, as while the journal was closed or full. count returns the
+// present units of a cell. The real times are unknown, so they favor the customer: a rise gets the earliest time at which it may
+// have happened, and a fall the latest. Corrections then remove all units that they may have concerned.
 //
-// The end of a span is a reset. It gets the earliest time, because another lineage may have begun the next one.
+// lapsed is true if the counter's span has ended, which counts as a reset. That reset gets an early time, because another lineage
+// may have begun the next span.
 func (log *counterLog) catchUp(head Version, lapsed bool, until int64, count func(cell int) (units int64, ok bool)) {
 	log.date(until, count)
 	if lapsed {
@@ -101,7 +104,7 @@ func (log *counterLog) catchUp(head Version, lapsed bool, until int64, count fun
 	}
 }
 
-// cancelsOut reports whether the count is 0, after takes of the head and refunds that have given exactly these back.
+// cancelsOut reports whether the count is 0, and the log has only takes of the head's lineage and refunds of exactly those units.
 func (log *counterLog) cancelsOut(head uint64) bool {
 	if slices.ContainsFunc(log.cells, func(c cell) bool { return c.units != 0 }) {
 		return false
@@ -123,7 +126,8 @@ func (log *counterLog) cancelsOut(head uint64) bool {
 	return asked == 0 && applied == 0
 }
 
-// dropReturned forgets the cells that no longer count. Another lineage may be some cells ahead.
+// dropReturned forgets the cells of a rolling counter whose units have returned. It keeps cells that lie shortly after the
+// present one, because another lineage may be some cells ahead.
 func (log *counterLog) dropReturned(present int) {
 	if log.layout != manyCells {
 		return
@@ -136,8 +140,9 @@ func (log *counterLog) dropReturned(present int) {
 	log.cells = slices.DeleteFunc(log.cells, func(c cell) bool { return returned(c.number) })
 }
 
-// shorten joins two similar entries of the head if the account is long, those that are closest in time. Takes get the
-// earlier time, and all else the later one. The fewer accounts a journal has, the longer each may be.
+// shorten keeps a log small by joining two of the head's entries that have the same kind and cell, and are closest in time.
+// Joined takes get the earlier time, and all other entries the later one, which favors the customer. logs is the number of logs
+// in the journal: the fewer there are, the longer each may be.
 func (log *counterLog) shorten(head uint64, logs int) {
 	if len(log.entries) <= min(max(maxLogs/logs, 6), 16) {
 		return

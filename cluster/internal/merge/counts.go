@@ -4,10 +4,10 @@ import (
 	"weir/leaky"
 )
 
-// count is a share of a tally. It is negative if more was refunded than spent.
+// count is one lineage's share of a tally, or a sum of shares. Its units are negative if more was refunded than spent.
 type count struct{ units, expiry int64 }
 
-// signed returns the word of a share: a tally, the negative of one, or 0.
+// signed encodes a share as a word: a tally, the negative of a tally, or 0.
 func signed(units, expiry int64) leaky.Word {
 	switch {
 	case units == 0:
@@ -18,8 +18,8 @@ func signed(units, expiry int64) leaky.Word {
 	return leaky.Word(leaky.NewTally(min(units, leaky.MaxTallyUnits), expiry))
 }
 
-// shareOf returns the word of what a tally has beyond its inherited count. If that is only a later expiry, the share is
-// a tally of 0. Otherwise a merge would drop a prolonged count at its former end.
+// shareOf returns, as a signed word, what the tally w has beyond the count that it has inherited from earlier lineages. If that
+// is only a later expiry, the share is a tally of 0 units. A merge would otherwise drop a prolonged count at its former end.
 func shareOf(w leaky.Word, inherited count) leaky.Word {
 	own := count{leaky.TallyUnits(w) - inherited.units, leaky.TallyExpiry(w)}
 	if prolonged := inherited.units > 0 && own.expiry > inherited.expiry; prolonged && own.units == 0 {
@@ -28,8 +28,10 @@ func shareOf(w leaky.Word, inherited count) leaky.Word {
 	return signed(own.units, own.expiry)
 }
 
+// isCount reports whether a word of a part is the share of a tally. Any other word is an instant.
 func isCount(w leaky.Word) bool { return w < 0 || leaky.IsTally(w) }
 
+// countOf decodes a result of signed.
 func countOf(w leaky.Word) count {
 	if w < 0 {
 		return count{-leaky.TallyUnits(-w), leaky.TallyExpiry(-w)}
@@ -54,7 +56,7 @@ func sum(parts []Part) counts {
 	return total
 }
 
-// raise sets each count to the higher of the two.
+// raise sets each count in c to the higher of its own and that in other, and returns c. A missing count is 0.
 func (c counts) raise(other counts) counts {
 	for fingerprint, a := range c {
 		if _, both := other[fingerprint]; !both && a.units < 0 {

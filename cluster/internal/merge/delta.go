@@ -1,16 +1,16 @@
 package merge
 
-// Delta is what a disk lacks of one partition.
+// Delta is a change of one partition as files store it: what the disk lacked, or the whole partition.
 type Delta struct {
 	Partition uint32
 	Replaces  bool    // Replaces is true if Words is the whole table.
 	Revises   bool    // Revises is true if Lineage is complete. Otherwise Lineage has only the number of its head.
-	Alone     bool    // Alone is true if Lineage is the result of [Alone]. The record is then not about the table.
+	Alone     bool    // Alone is true if Lineage is the result of [Alone]. The delta is then not about the table.
 	Lineage   Lineage // Lineage may be the zero Lineage, which stands for an unknown one.
 	Words     []Word  // Words has the changed words. The word 0 stands for an emptied count.
 }
 
-// A record is encoded like a lineage:
+// A delta is encoded like a lineage:
 //
 //	partition, 1 replaces + 2 revises + 4 alone, lineage or number of the head, [fingerprint, word]
 const (
@@ -19,7 +19,7 @@ const (
 	alone
 )
 
-// Append appends the encoding of the record.
+// Append appends the encoding of the delta.
 func (d *Delta) Append(b []byte) []byte {
 	b = reserve(b, d.Lineage.Words()+len(d.Words))
 	var flags int64
@@ -35,7 +35,7 @@ func (d *Delta) Append(b []byte) []byte {
 	return appendWords(appendNumbers(b, int64(d.Partition), flags, int64(d.Lineage.Head.Number)), d.Words)
 }
 
-// DecodeDeltas decodes a series of records, and converts them to a clock that is ahead by shift.
+// DecodeDeltas decodes a series of deltas, and converts them to a clock that is ahead by shift.
 func DecodeDeltas(b []byte, shift int64) (deltas []Delta, err error) {
 	d := decoder{rest: b, shift: shift}
 	for len(d.rest) > 0 {

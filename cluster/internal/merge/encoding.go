@@ -18,9 +18,10 @@ import (
 //	loss      at, since, until, [fingerprint, presumed units], [fingerprint, version of its reset]
 //	origin    [version], horizon, [member]
 //
-// Presumed and erased units come only from old data, see migrate.go. The journal lies among the latter.
+// Presumed and erased units come only from old data, see migrate.go. The journal is hidden in the list of erased units, see
+// journal_encoding.go.
 
-// ErrInvalid means that bytes are no lineage or record.
+// ErrInvalid means that bytes do not encode a lineage or a delta.
 var ErrInvalid = errors.New("invalid history")
 
 // Append appends the encoding of the lineage. now is a reading of the clock that its instants refer to.
@@ -28,7 +29,7 @@ func (l *Lineage) Append(b []byte, now int64) []byte {
 	b = reserve(b, l.Words())
 	b = appendNumbers(appendVersion(appendNumbers(b, now), l.Head), int64(l.Revised), l.Begun, l.Saved)
 	b = appendNumbers(b, l.Loss.At, l.Loss.Since, l.Loss.Until)
-	b = appendNumbers(b, 0) // presumed units
+	b = appendNumbers(b, 0) // The list of presumed units is always empty.
 	b = appendMap(b, l.Loss.Resets, appendVersion)
 	b = appendErasures(b, l.erasures, l.Journal.pieces())
 	b = appendNumbers(l.Folded.append(b), int64(len(l.Parts)))
@@ -38,14 +39,14 @@ func (l *Lineage) Append(b []byte, now int64) []byte {
 	return b
 }
 
-// reserve makes room for many words at once. Go cannot interrupt the copy by which append grows a slice, and a collection
-// that waits for it takes a further core. With two cores and 50 MB, the node then misses heartbeats.
+// reserve grows b once for many words. Go cannot interrupt the copy by which append grows a slice, and a garbage collection that
+// waits for that copy occupies a further core. With two cores and 50 MB, the node would then miss heartbeats.
 func reserve(b []byte, words int) []byte {
 	const wordBytes, many = 16, 1 << 14
 	if words < many || cap(b)-len(b) >= words*wordBytes {
 		return b
 	}
-	return append(make([]byte, 0, len(b)+words*(wordBytes+2)), b...) // with room for the journal
+	return append(make([]byte, 0, len(b)+words*(wordBytes+2)), b...) // The two further bytes per word are for the journal.
 }
 
 func appendNumbers(b []byte, numbers ...int64) []byte {
@@ -106,8 +107,8 @@ func appendWords(b []byte, words []Word) []byte {
 	return b
 }
 
-// Decode decodes the result of [Lineage.Append], and converts it to another clock. now is what that
-// clock read when the lineage was encoded. It must differ from the first reading by whole microseconds.
+// Decode decodes the result of [Lineage.Append], and converts it to this node's clock. now is what this clock read when the
+// lineage was encoded. It must differ from the encoder's reading by whole microseconds.
 func Decode(b []byte, now int64) (Lineage, error) {
 	d := decoder{rest: b}
 	clock := decoder{rest: b}
@@ -158,7 +159,7 @@ func (d *decoder) wide() uint64 {
 	return v
 }
 
-// instant reads an instant, of which 0 means none.
+// instant reads an instant, and converts it to this node's clock. 0 means no instant, and stays 0.
 func (d *decoder) instant() int64 {
 	if at := int64(d.number()); at != 0 {
 		return at + d.shift
@@ -166,7 +167,8 @@ func (d *decoder) instant() int64 {
 	return 0
 }
 
-// list reads a list whose elements take at least size bytes each.
+// list reads a list whose elements take at least size bytes each. It fails before it allocates for more elements than the input
+// can have.
 func list[E any](d *decoder, size int, element func() E) []E {
 	n := d.number()
 	if n > uint64(len(d.rest)/size) {
@@ -199,7 +201,7 @@ func byFingerprint[V any](d *decoder, value func() V) (m map[uint64]V) {
 func (d *decoder) units() int64 { return int64(min(d.number(), leaky.MaxTallyUnits)) }
 
 func (d *decoder) lineage() (l Lineage) {
-	d.number() // the clock
+	d.number() // Skip the encoder's clock, which only Decode needs.
 	l.Head, l.Revised, l.Begun, l.Saved = d.version(), d.number(), d.instant(), d.instant()
 	l.Loss = Loss{At: d.instant(), Since: d.instant(), Until: d.instant()}
 	old := oldTables{presumed: byFingerprint(d, d.units)}
@@ -217,6 +219,7 @@ func (d *decoder) lineage() (l Lineage) {
 	return l
 }
 
+// erasures reads the list of erased units, and separates the real erasures from the pieces of the journal.
 func (d *decoder) erasures() (map[uint64]erasure, Journal) {
 	type keyed struct {
 		fingerprint uint64
@@ -246,6 +249,7 @@ func (d *decoder) words() []Word {
 	return list(d, 16, func() Word { return Word{d.wide(), shifted(leaky.Word(d.wide()), d.shift)} })
 }
 
+// shifted moves an instant, or the expiry of a signed tally, to a clock that is ahead by the given time.
 func shifted(w leaky.Word, by int64) leaky.Word {
 	switch {
 	case w == 0 || by == 0:

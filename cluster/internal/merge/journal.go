@@ -9,8 +9,8 @@ import (
 	"weir/shard"
 )
 
-// Holders keep their journals until 40 seconds after all nodes are back, or else until the running periods end. weir
-// dismiss does not end them.
+// Holders keep their journals until 40 seconds after all nodes are back, or else until the running periods end. The command weir
+// dismiss does not close them.
 //
 // The order of a take and a correction is unknown for:
 //
@@ -20,33 +20,35 @@ import (
 //     a second. With many busy counts, the saved journal can be minutes old.
 //   - calls that lie close together, on a busy count: the journal has at most 16 entries for a count, or 6 when it is
 //     full.
-//   - counts without corrections, beyond the first 256 of a partition: the journal has no room for more. That is about
+//   - counts without corrections, beyond the first 256 of a partition: the journal has no capacity for more. That is about
 //     260,000 counts in a cluster.
-//   - counts that refunds have brought back to 0, beyond the first 16 of a partition: strangers can invent any number.
+//   - counts that refunds have brought back to 0, beyond the first 16 of a partition: unauthenticated clients can invent any number.
 
-// Journal has the recent changes of counters with their times, so that a merge can put those of separate lineages
-// in order. It always takes corrections that find too few units. While it is open, it takes all other changes too.
+// Journal has the recent changes of counters with their times, so that a merge can put the changes of separate lineages in order.
+// It always notes resets, and refunds that find too few units. While it is open, it notes all other changes too.
 //
-// It may lack any change: [counterLog.catchUp] finds the difference to the table, and times it in the customer's favor.
+// A journal may lack any change. [counterLog.catchUp] then finds the difference to the table, and gives it the time that favors
+// the customer.
 type Journal struct {
 	Since   int64    // Since is when the head's lineage began, on the deciding clock. It is 0 if that is unknown.
 	Until   int64    // Until is when the journal closes at the latest. It is 0 if the journal is closed.
-	Members []uint32 // Members has the name hashes of the nodes for whose return the journal stays open.
+	Members []uint32 // Members has the IDs of the nodes for whose return the journal stays open.
 
 	logs map[uint64]*counterLog // logs has the log of each counter, by the counter's fingerprint.
 }
 
-// These constants bound the accounts of a journal. Less important accounts get a lower bound, which leaves room for the others.
+// These constants bound the number of logs in a journal. A less important log is opened only below a lower bound, which leaves
+// capacity for the others.
 const (
 	maxLogs       = 1024 // maxLogs applies to corrections of counts that last an hour or more.
 	maxMinorLogs  = 256  // maxMinorLogs applies to takes, and to corrections of other counts.
 	maxClosedLogs = 16   // maxClosedLogs replaces maxMinorLogs while the journal is closed. Some programs reset a count with every login.
 )
 
-// IsOpen reports whether the journal takes all changes.
+// IsOpen reports whether the journal notes all changes.
 func (j *Journal) IsOpen() bool { return j.Until != 0 }
 
-// Open keeps the journal open until these members are back, or until that instant.
+// Open keeps the journal open until these members are back, but at most until that instant.
 func (j *Journal) Open(members []uint32, until int64) {
 	j.Members = Origin{Members: j.Members}.join(Origin{Members: members}).Members
 	j.Until = max(j.Until, until)
@@ -65,15 +67,15 @@ func (j *Journal) Entries() (n int) {
 	return n
 }
 
-// Forget drops the accounts that have not changed since that instant.
+// Forget drops the logs that have not changed since that instant.
 func (j *Journal) Forget(since int64) {
 	j.drop(func(log *counterLog) bool { return log.at < since })
 }
 
-// Backdate makes all changes earlier by a time.
+// Backdate moves the times of all changes back by a duration.
 func (j *Journal) Backdate(by time.Duration) {
 	backdate := func(at *int64) {
-		if *at != 0 { // else it is unknown
+		if *at != 0 { // 0 means that the time is unknown.
 			*at -= int64(by)
 		}
 	}
@@ -111,7 +113,7 @@ func (j *Journal) clone() Journal {
 	return c
 }
 
-// trackTable notes what the table has after a merge.
+// trackTable notes the units that the table has after a merge, so that catchUp does not enter them as new changes.
 func (j *Journal) trackTable(t *shard.Table, now int64) {
 	for _, log := range j.logs {
 		for i, c := range log.cells {
@@ -135,11 +137,11 @@ type CounterState struct {
 	units   [maxLiveCells]int64 // units has the units of each cell, by the cell's age. Index 0 is the present cell.
 	lapsed  bool                // lapsed is true if the table still has the count of a span that has ended.
 	until   int64               // until is when units that are taken now will have returned, on the deciding clock.
-	lasting bool                // lasting is true if the window is an hour or more. Its corrections then get more room in the journal.
+	lasting bool                // lasting is true if the window is an hour or more. maxLogs then applies to its corrections.
 }
 
-// Before reads the counter of a check whose kind counts. Apply the action then, and pass the result to [Journal.Note].
-// Nothing else may change that counter meanwhile.
+// Before reads the state of the check's count, which must be a counter. Apply the action next, and then pass the state to
+// [Journal.Note]. Nothing else may change that counter meanwhile.
 func Before(t *shard.Table, check *leaky.Check, now int64) CounterState {
 	c := CounterState{counter: counterOf(check), lasting: check.Rule.Window() >= time.Hour}
 	c.present = c.presentCell(t, check, now)
@@ -159,7 +161,7 @@ func (c *CounterState) Units() (units int64) {
 	return units
 }
 
-// Overdraws reports whether the action may concern more units than the counter had.
+// Overdraws reports whether the action may concern more units than the counter had, and so units that another lineage has taken.
 func (c *CounterState) Overdraws(action leaky.Action, cost int64) bool {
 	if action == leaky.Refund {
 		return cost > c.Units()
@@ -167,7 +169,8 @@ func (c *CounterState) Overdraws(action leaky.Action, cost int64) bool {
 	return action == leaky.Reset
 }
 
-// Note enters an action in the journal as that version, and reports whether it did.
+// Note enters an action that has just been applied, as the version v. c is the counter's state from before the action. Note
+// returns false if the action needs no entry, or the journal is full.
 func (j *Journal) Note(v Version, t *shard.Table, c *CounterState, action leaky.Action, cost, now int64) bool {
 	gained := c.count(t, c.present, now) - c.units[0]
 	refunds := action == leaky.Refund && cost > 0
@@ -212,8 +215,8 @@ func (j *Journal) Note(v Version, t *shard.Table, c *CounterState, action leaky.
 	return true
 }
 
-// isFlooded reports whether many accounts cancel out. A few must stay: across a split, such a refund may have settled the
-// other side's take.
+// isFlooded reports whether many logs cancel out, as after a flood of refunded requests with invented keys. A few such logs must
+// stay: across a split, their refund may have been meant for the other side's take.
 func (j *Journal) isFlooded(head uint64) bool {
 	n := 0
 	for _, log := range j.logs {
@@ -224,15 +227,15 @@ func (j *Journal) isFlooded(head uint64) bool {
 	return n > maxClosedLogs
 }
 
-// Ignore tells the journal that the counter has changed since its last entry only by units of other lineages. catchUp then does
-// not enter the difference.
+// Ignore notes that the counter has changed since its last entry only by units of other lineages. catchUp then does not enter the
+// difference.
 func (j *Journal) Ignore(c *CounterState) {
 	if log := j.logs[c.fingerprint]; log != nil {
 		log.cells = nil
 	}
 }
 
-// unitsIn returns the units that a cell had, and false if it is out of reach.
+// unitsIn returns the units that a cell had before the action. ok is false if the cell was not live.
 func (c *CounterState) unitsIn(cell int) (units int64, ok bool) {
 	if age := ageOf(cell, c.present); age < c.liveCells() {
 		return c.units[age], true
@@ -240,7 +243,7 @@ func (c *CounterState) unitsIn(cell int) (units int64, ok bool) {
 	return 0, false
 }
 
-// logFor returns the account of a counter. It opens one if there is room, and else returns nil.
+// logFor returns the log of a counter, which it opens if necessary. It returns nil if the journal is full.
 func (j *Journal) logFor(c *CounterState, corrects bool) *counterLog {
 	if log := j.logs[c.fingerprint]; log != nil {
 		return log

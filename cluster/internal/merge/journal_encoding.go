@@ -10,15 +10,15 @@ import (
 
 // A journal is encoded like a lineage. Applied units are signed varints.
 //
-//	journal   since, until, [member], [account]
-//	account   fingerprint, layout, at, until, [cell, units], [version, at, kind, cell, units, applied]
+//	journal   since, until, [member], [log]
+//	log       fingerprint, layout, at, until, [cell, units], [version, at, kind, cell, units, applied]
 //
-// In a lineage, these bytes lie in erasures with the fingerprint 0, which no count has: 16 bytes in each version, and
-// then one erasure with their number.
+// The encoding of a lineage has no field for the journal. So its bytes are stored as erasures with the fingerprint 0, which no
+// count has. Each such erasure has pieceSize bytes in its version, and a last one has the total length as its units.
 
 const pieceSize = 16
 
-// pieces returns the erasures that carry the journal.
+// pieces returns the erasures that carry the encoded journal, or nil if the journal is empty.
 func (j *Journal) pieces() (pieces []erasure) {
 	if !j.IsOpen() && len(j.logs) == 0 && j.Since == 0 {
 		return nil
@@ -66,7 +66,7 @@ func (d *decoder) journal(pieces []erasure) (j Journal) {
 	for _, log := range list(&inner, 13, inner.counterLog) {
 		j.put(log)
 	}
-	if inner.err != nil { // a later release may append more
+	if inner.err != nil { // Leftover bytes are no error, because a later release may append more.
 		d.fail()
 	}
 	return j

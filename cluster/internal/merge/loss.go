@@ -19,16 +19,17 @@ type Loss struct {
 const (
 	// maxResets bounds Resets.
 	maxResets = 1024
-	// maxCopyAge is how much older than a loss a copy may be, and still end it. A disk notes the time every
-	// 30 seconds.
+	// maxCopyAge is how long before a loss a copy may have been saved, and still end that loss. A disk notes the time every 30
+	// seconds.
 	maxCopyAge = 2 * time.Minute
 )
 
 // Lost reports whether the partition lacks counts, and no operator has dismissed that.
 func (l *Lineage) Lost() bool { return l.Loss.Until > l.Loss.At }
 
-// ResetLost notes the reset of a count whose units may be lost, and reports whether it did. counts says that the count is a
-// counter. Other kinds are noted only until an eighth of maxResets is used, which leaves the rest to counters.
+// ResetLost notes the reset of a count whose units may be lost, so that it still applies if they return. It reports whether it
+// has noted the reset. counts is true if the count is a counter. Other kinds are noted only until an eighth of maxResets is used,
+// which leaves the rest to counters.
 func (l *Lineage) ResetLost(fingerprint uint64, counts bool) bool {
 	limit := maxResets / 8
 	if counts {
@@ -51,16 +52,17 @@ func union[V any](a, b map[uint64]V) map[uint64]V {
 	return both
 }
 
-// Dismiss ends the loss. Corrections still apply if the counts return.
+// Dismiss ends the loss. The journal stays open, so corrections still apply if the counts return.
 func (l *Lineage) Dismiss() {
 	l.Journal.Open(nil, l.Loss.Until)
 	l.Loss.Until = l.Loss.At
 	l.Revise()
 }
 
-// predates reports whether h has counts from before the loss l. h itself may have an earlier loss.
+// predates reports whether l has counts from before the given loss. l itself may have an earlier loss.
 func (l *Lineage) predates(loss *Loss) bool {
-	earlier := !l.Lost() || l.Loss.At < loss.Since-int64(time.Second) // clocks shift the same loss a little
+	// The second of slack is there because different clocks shift the same loss a little.
+	earlier := !l.Lost() || l.Loss.At < loss.Since-int64(time.Second)
 	return loss.At != 0 && earlier && l.Begun != 0 && l.Begun <= loss.At
 }
 
@@ -74,7 +76,7 @@ func (l *Lineage) resetsOf(other *Lineage) map[uint64]Version {
 	return resets
 }
 
-// lossAfter returns what remains of h's loss after a merge with the other lineage.
+// lossAfter returns what remains of l's loss after a merge with the other lineage.
 func (l *Lineage) lossAfter(other *Lineage) Loss {
 	loss := l.Loss
 	upToDate := other.Saved == 0 || other.Saved >= loss.Since-int64(maxCopyAge)
@@ -84,7 +86,7 @@ func (l *Lineage) lossAfter(other *Lineage) Loss {
 	return loss
 }
 
-// mergeLoss returns the loss of the merged lineage.
+// mergeLoss returns the loss of the merged lineage. If both losses remain, it begins with the earlier one.
 func mergeLoss(a, b *Lineage) Loss {
 	first, second := a.lossAfter(b), b.lossAfter(a)
 	secondIsEarlier := second.At != 0 && second.At < first.At
@@ -97,6 +99,7 @@ func mergeLoss(a, b *Lineage) Loss {
 	if second.Until > second.At {
 		first.Until = max(first.Until, second.Until)
 	}
-	first.Resets = union(a.Loss.Resets, b.Loss.Resets) // those of a loss that has ended also apply to an earlier one
+	// The resets of a loss that has ended also apply to an earlier loss.
+	first.Resets = union(a.Loss.Resets, b.Loss.Resets)
 	return first
 }

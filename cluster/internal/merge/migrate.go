@@ -2,10 +2,10 @@ package merge
 
 import "slices"
 
-// This file reads two tables of corrections, whose work the journal does. The files of release 0.4 have only these
-// tables. Up to 0.21, files and messages have them beside the journal.
+// Before the journal existed, lineages kept corrections in two tables. This file reads them. The files of release 0.4 have only
+// these tables. Up to 0.21, files and messages have them beside the journal.
 
-// erasure is a reset with its units.
+// erasure is a reset in an old table, with the units that it has erased.
 type erasure struct {
 	Version
 	units int64
@@ -17,7 +17,7 @@ type oldTables struct {
 	erasures map[uint64]erasure // erasures has the resets.
 }
 
-// adoptOldTables keeps what a decoded lineage does not have in its journal.
+// adoptOldTables adds to a decoded lineage the corrections of the old tables that its journal lacks.
 func (l *Lineage) adoptOldTables(old oldTables) {
 	l.Parts = l.partsWith(old.presumed)
 	for fingerprint, units := range old.presumed {
@@ -58,7 +58,7 @@ func (l *Lineage) partsWith(units map[uint64]int64) []Part {
 	return parts
 }
 
-// date gives a time to an account that consists of presumed units, which have none.
+// date gives a time to a log that adoptOldTables has made from presumed units, which have no time. It does nothing to other logs.
 func (log *counterLog) date(at int64, count func(cell int) (units int64, ok bool)) {
 	if log.at != 0 || len(log.entries) == 0 {
 		return
@@ -70,6 +70,7 @@ func (log *counterLog) date(at int64, count func(cell int) (units int64, ok bool
 	}
 }
 
+// hasReset reports whether the log begins with a reset. The log may be nil.
 func (log *counterLog) hasReset() bool {
 	return log != nil && len(log.entries) > 0 && log.entries[0].kind == reset
 }
@@ -91,7 +92,7 @@ func (m *merger) applyOldResets(total counts) {
 	}
 }
 
-// erasedApart reports whether this side has a reset of the count that the other one lacks.
+// erasedApart reports whether this side has a reset of the count that the other side lacks.
 func (s *side) erasedApart(other *side, fingerprint uint64) bool {
 	if log := s.lineage.Journal.logs[fingerprint]; log.hasReset() {
 		return !other.lineage.Covers(log.entries[0].Version)

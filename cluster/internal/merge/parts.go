@@ -11,7 +11,7 @@ import (
 // been back for 30 seconds. If a partition is taken over more than 32 times while a node is missing, the higher count
 // may stay instead of the sum.
 
-// side is the parts of one copy.
+// side is one of the two copies in a merge.
 type side struct {
 	parts   []Part
 	numbers map[uint64]uint64 // numbers has the number of the version that the parts have of each lineage, by the lineage's ID.
@@ -52,7 +52,8 @@ func newSide(parts []Part) side {
 
 func (s side) hasReset(fingerprint uint64) bool { return s.resets[fingerprint].ID != 0 }
 
-// covers reports whether the side has all changes of the part.
+// covers reports whether the side has all changes of the part. An older version that the side does not list counts as included if
+// it lies within the side's horizon.
 func (s side) covers(p Part) bool {
 	for _, v := range p.Versions {
 		number, known := s.numbers[v.ID]
@@ -67,9 +68,9 @@ func (s side) coversAll(parts []Part) bool {
 	return !slices.ContainsFunc(parts, func(p Part) bool { return !s.covers(p) })
 }
 
-// mayInclude reports whether own, a part of this side, may have changes of the other part.
+// mayInclude reports whether own, a part of this side, may include changes of other, a part of the other side.
 func (s side) mayInclude(own, other Part) bool {
-	if own.Horizon != 0 && other.Horizon != 0 { // both may have the same counts without a lineage
+	if own.Horizon != 0 && other.Horizon != 0 { // Both may have the same counts without a lineage.
 		return true
 	}
 	return slices.ContainsFunc(other.Versions, func(v Version) bool {
@@ -80,13 +81,13 @@ func (s side) mayInclude(own, other Part) bool {
 	})
 }
 
-// group is the parts of both sides that are about the same lineages.
+// group has the parts of both sides that overlap, and so must be compared instead of added.
 type group struct {
 	ours, theirs []Part
 	hasHead      bool // hasHead is true if ours includes the share of our head.
 }
 
-// groups divides the parts of both sides.
+// groups divides the parts of both sides into groups. Parts in different groups have no change in common.
 func groups(ours, theirs side) (all []group) {
 	for i, p := range ours.parts {
 		all = append(all, group{ours: []Part{p}, hasHead: i == len(ours.parts)-1})
@@ -105,7 +106,9 @@ func groups(ours, theirs side) (all []group) {
 	return all
 }
 
-// join returns the newer parts of both sides. own is the share of our head.
+// join returns the parts of the merged lineage, and own, the share of our head. From each group it takes the parts of the side
+// that has all changes of the other. If neither side has, or theirs overlaps our head with further changes, it keeps the higher
+// counts.
 func join(ours, theirs side) (parts []Part, own Part) {
 	head := ours.parts[len(ours.parts)-1]
 	own = head
@@ -125,7 +128,7 @@ func join(ours, theirs side) (parts []Part, own Part) {
 	return parts, own
 }
 
-// higher returns one part with the higher count of the two sides.
+// higher returns one part for the whole group, in which each count is the higher of the two sides.
 func (g group) higher() Part {
 	p := Part{Words: sum(g.ours).raise(sum(g.theirs)).words()}
 	for _, each := range slices.Concat(g.ours, g.theirs) {

@@ -11,19 +11,20 @@ import (
 // part may therefore have only its differences from the part before it. Its first word is then a reference to that
 // part, and an empty word stands for each instant that is gone.
 
-// reference returns the word that stands for all instants of the part.
+// reference returns the word by which the next part refers to all instants of this part.
 func (p Part) reference() Word { return Word{Fingerprint: p.latest().ID} }
 
 // maxCompared bounds the parts that DropRepeats compares. It runs under the partition's lock after every merge, however small.
 const maxCompared = 1 << 16
 
-// DropRepeats shortens the parts for a disk. The lineage is not fit for a merge until [Lineage.RestoreRepeats].
+// DropRepeats shortens the parts for a disk, by replacing each with its differences from the previous one. The lineage is not fit
+// for a merge until [Lineage.RestoreRepeats].
 func (l *Lineage) DropRepeats(now int64) {
 	if len(l.Parts) < 2 {
 		return
 	}
 	l.Parts = slices.Clone(l.Parts)
-	previous := l.Parts[0] // as it will be restored, so that shifts do not add up
+	previous := l.Parts[0] // previous is kept as it will be restored, so that small shifts do not add up.
 	for i := 1; i < len(l.Parts); i++ {
 		p := &l.Parts[i]
 		if max(len(previous.Words), len(p.Words)) > maxCompared {
@@ -45,6 +46,7 @@ func (l *Lineage) RestoreRepeats(now int64) {
 	}
 }
 
+// differences returns the words of p in the shortened form, relative to the previous part.
 func (p Part) differences(previous Part, now int64) []Word {
 	words := []Word{previous.reference()}
 	earlier := instants(previous)
@@ -62,6 +64,7 @@ func (p Part) differences(previous Part, now int64) []Word {
 	return words
 }
 
+// restored undoes differences. It returns a part that was not shortened as it is.
 func (p Part) restored(previous Part, now int64) Part {
 	if len(p.Words) == 0 || p.Words[0] != previous.reference() {
 		return p

@@ -34,12 +34,13 @@ import (
 //   - A reset can be undone if the window is shorter than an hour, or if the count's partition has had 128 resets
 //     already.
 
-// sameTime is how much later than a refund another lineage's take may seem, and still be the one that it settles.
+// sameTime is how much later than a refund another lineage's take may seem, and still be the take that the refund was meant for.
 // The clocks of two nodes are not compared exactly.
 const sameTime = int64(time.Second)
 
-// replay returns the units of the cells that the entries concern, had one node applied them all in order. Shares that
-// no entry explains come first if they are takes, and just before the next merge if they are refunds.
+// replay returns the units that each affected cell would have if one node had applied all entries in order. shares has the sums
+// of the merged shares. Units in them that no entry explains count first if they are takes. If they are refunds, they count just
+// before the next entry of a merge, or else at the end.
 func (log *counterLog) replay(shares counts) map[int]int64 {
 	units := log.unexplained(shares)
 	owed := make(map[int]int64)
@@ -47,7 +48,7 @@ func (log *counterLog) replay(shares counts) map[int]int64 {
 		units[cell], owed[cell] = max(n, 0), max(-n, 0)
 	}
 	pay := func(cell int) { units[cell], owed[cell] = max(units[cell]-owed[cell], 0), 0 }
-	var unmet []entry // refunds, with the units that they have not found
+	var unmet []entry // unmet has the recent refunds, each with the units that it has not found.
 	for _, e := range log.entries {
 		switch e.kind {
 		case taken:
@@ -85,7 +86,8 @@ func (log *counterLog) replay(shares counts) map[int]int64 {
 	return units
 }
 
-// unexplained returns the units that no entry has added, for each cell that an entry can change.
+// unexplained returns, for each cell that an entry can change, the units in shares that no entry accounts for. They are negative
+// if refunds have no entry.
 func (log *counterLog) unexplained(shares counts) map[int]int64 {
 	units := make(map[int]int64)
 	for _, e := range log.entries {
@@ -100,8 +102,8 @@ func (log *counterLog) unexplained(shares counts) map[int]int64 {
 	return units
 }
 
-// settle replaces the sums of the shares by the results of a replay, and returns the journal of the merged lineage.
-// A later replay undoes what this one has settled. So it does no harm if two holders merge the same copies.
+// settle replaces the sums in total by the results of a replay, and returns the journal of the merged lineage. It enters each
+// difference as a settled entry, which a later replay undoes. So it does no harm if two holders merge the same copies.
 func (m *merger) settle(total counts) Journal {
 	ours, theirs := &m.ours.lineage.Journal, &m.theirs.lineage.Journal
 	merged := Journal{Since: ours.Since, Until: ours.Until, Members: ours.Members}
@@ -113,11 +115,13 @@ func (m *merger) settle(total counts) Journal {
 			}
 		}
 	}
-	for _, fingerprint := range slices.Sorted(maps.Keys(merged.logs)) { // two accounts can have the same cell
+	// The order must be fixed, because two logs can have the same cell.
+	for _, fingerprint := range slices.Sorted(maps.Keys(merged.logs)) {
 		log := merged.logs[fingerprint]
 		m.settleLog(log, log.replay(total), total)
 	}
-	for fingerprint, c := range total { // the units that these refunds concern may be in a third copy
+	// A negative sum becomes 0. It gets a log, because the units that its refunds concern may be in a third copy.
+	for fingerprint, c := range total {
 		if c.units < 0 && c.expiry > m.now && len(merged.logs) < maxLogs {
 			log := &counterLog{counter: counter{fingerprint: fingerprint}, until: c.expiry}
 			m.settleLog(log, map[int]int64{0: 0}, total)
@@ -127,6 +131,7 @@ func (m *merger) settle(total counts) Journal {
 	return merged
 }
 
+// settleLog sets the cells in total to the result of a replay, and enters each difference in the log.
 func (m *merger) settleLog(log *counterLog, result map[int]int64, total counts) {
 	log.at = max(log.at, m.now)
 	for _, cell := range slices.Sorted(maps.Keys(result)) {
@@ -139,7 +144,7 @@ func (m *merger) settleLog(log *counterLog, result map[int]int64, total counts) 
 	log.shorten(m.version.ID, 1)
 }
 
-// joinLogs returns an account with the entries that belong to the merged shares.
+// joinLogs returns the merged log of a counter. It takes the entries of each lineage from the side that has its newer share.
 func (m *merger) joinLogs(c counter, total counts) *counterLog {
 	joined := &counterLog{counter: c}
 	ours, theirs := m.ours.lineage.Journal.logs[c.fingerprint], m.theirs.lineage.Journal.logs[c.fingerprint]
@@ -157,7 +162,7 @@ func (m *merger) joinLogs(c counter, total counts) *counterLog {
 	}
 	entries := joined.entries
 	for i := range entries {
-		entries[i].at = cmp.Or(entries[i].at, m.now) // presumed units have no time, see migrate.go
+		entries[i].at = cmp.Or(entries[i].at, m.now) // Presumed units have no time, see migrate.go.
 	}
 	slices.SortStableFunc(entries, func(a, b entry) int { return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.Number, b.Number)) })
 	joined.entries = nil
@@ -167,9 +172,9 @@ func (m *merger) joinLogs(c counter, total counts) *counterLog {
 	return joined
 }
 
-// usableWith returns a test for the entries that remain after a merge with a lineage that lacks this account. A
-// correction that this lineage has seen must not apply again, because nothing tells which of its takes came later.
-// What such a correction has settled must then stay.
+// usableWith returns a filter for the entries that remain after a merge with l, a lineage that has no log of this counter. If l
+// has seen a correction that found too few units, that correction must not apply again, because nothing shows which of l's takes
+// came later. The filter then drops all entries that l covers, and all settled entries, so that their effect stays.
 func (log *counterLog) usableWith(l *Lineage) func(entry) bool {
 	knowsCorrection := slices.ContainsFunc(log.entries, func(e entry) bool {
 		foundTooFew := e.kind == refunded && e.units > -e.applied
@@ -182,9 +187,10 @@ func (log *counterLog) usableWith(l *Lineage) func(entry) bool {
 	return func(e entry) bool { return e.kind != settled && !l.Covers(e.Version) }
 }
 
-// include adds the wanted entries of another account.
+// include adds the wanted entries of another log.
 func (log *counterLog) include(other *counterLog, wanted func(entry) bool) {
-	log.layout = max(log.layout, other.layout) // a merge cannot tell the layout of an account that it opens
+	// A log that a merge has opened may have too simple a layout, because the merge does not know the rule.
+	log.layout = max(log.layout, other.layout)
 	log.until = max(log.until, other.until)
 	for _, c := range other.cells {
 		log.track(c.number, 0)
@@ -196,8 +202,8 @@ func (log *counterLog) include(other *counterLog, wanted func(entry) bool) {
 	}
 }
 
-// includeUnseen adds entries for the changes of a side without an account, as far as the other side lacks them. Their
-// times follow the rule of [counterLog.catchUp].
+// includeUnseen adds entries for the changes of from, a side without a log, as far as the other side lacks them. Their times
+// favor the customer, as in [counterLog.catchUp].
 func (log *counterLog) includeUnseen(from, other *side, total counts, now int64) {
 	l := from.lineage
 	if other.lineage.Covers(l.Head) {

@@ -7,11 +7,11 @@ import (
 	"weir/shard"
 )
 
-// A backup holds a sealed lineage of each partition, and a restore merges it like any other copy. But a later
-// backup may follow at any time, and can replace the shares of the first only while these are parts. So
-// restored parts name a member that never answers, and are never folded. Their words expire as usual.
+// A backup holds a sealed lineage of each partition, and a restore merges it like any other copy. But a later backup may be
+// restored at any time, and can replace the shares of the first only while these are separate parts. So restored parts name a
+// member that never answers, which keeps them from being folded. Their words expire as usual.
 
-// backupMember stands for backups among [Origin].Members.
+// backupMember is the ID of that member in [Origin].Members.
 const backupMember = 0
 
 // Backup returns the sealed lineage for a backup.
@@ -19,7 +19,7 @@ func (l *Lineage) Backup(t *shard.Table, now int64) Lineage {
 	sealed := l.Seal(t, nil, now)
 	sealed.Saved = now
 	sealed.Parts = slices.Clone(sealed.Parts)
-	sealed.Journal.Until, sealed.Journal.Members = 0, nil // another cluster would await these members in vain
+	sealed.Journal.Until, sealed.Journal.Members = 0, nil // Another cluster would await these members in vain.
 	for i := range sealed.Parts {
 		sealed.Parts[i].Members = []uint32{backupMember}
 	}
@@ -32,7 +32,7 @@ type Overlap uint8
 const (
 	Covered   Overlap = iota + 1 // Covered means that the partition has all changes of the sealed lineage.
 	Adds                         // Adds means that a merge adds exactly the changes that the partition lacks.
-	Entangled                    // Entangled means that the shares cannot be told apart, so a merge would keep the higher counts.
+	Entangled                    // Entangled means that the shares overlap, so a merge would keep the higher counts.
 )
 
 // Overlap compares a sealed lineage with this one and its table.

@@ -1,5 +1,5 @@
-// Package pieces carries a query and its answer of any size in short queries. Each of them delays other
-// messages on the connection only briefly.
+// Package pieces splits a query and its answer of any size into short queries, so that other messages on the connection are
+// delayed only briefly.
 //
 // A query has a random ID, the size of the whole text and an offset, in 8 bytes each, and the piece at that
 // offset. The answer to the last piece is the size of the whole answer, and its first piece. A query with the
@@ -36,7 +36,7 @@ func piece(data []byte, offset int) string {
 	return string(data[offset:min(offset+pieceSize, len(data))])
 }
 
-// Ask sends a text that is not empty to a [Server], and returns its answer.
+// Ask sends a text, which must not be empty, to a [Server], and returns its answer. query sends one short query.
 func Ask(query func(text string) (string, error), text []byte) (answer []byte, err error) {
 	id := rand.Uint64()
 	var reply string
@@ -71,13 +71,13 @@ type Server struct {
 	transfers []transfer // transfers has the unfinished transfers, the oldest first.
 }
 
-// transfer is the beginning of a text, or a whole answer.
+// transfer has the pieces of a text that have arrived so far, or a whole answer that the asking node is still fetching.
 type transfer struct {
 	id   uint64
 	data []byte
 }
 
-// Answer answers one query.
+// Answer answers one short query. It calls Handle when the last piece of a text arrives.
 func (s *Server) Answer(ctx context.Context, query string) (string, error) {
 	if len(query) < headSize {
 		return "", errLost

@@ -11,20 +11,20 @@ import (
 )
 
 const (
-	noteDelay    = 100 * time.Millisecond // how long notes gather before they are written
-	pushNotesFor = 500 * time.Millisecond // a peer that takes longer pulls them later
+	noteDelay    = 100 * time.Millisecond // noteDelay is how long notes gather before they are written.
+	pushNotesFor = 500 * time.Millisecond // pushNotesFor limits a push. A peer that takes longer pulls the notes later.
 
 	maxNotes     = 1 << 16
 	maxNoteBytes = 16 << 20
 )
 
-// Note queues a change, and never waits. Within a moment the node writes it, unless the set has the same
-// value and expiry already, or the table is full. Note reports false if the queue is full, which never holds an urgent record back.
+// Note queues a change of a record, and never waits. Within a moment the node writes it, unless the set has the same value and
+// expiry already, or the table is full. Note returns false if the queue is full. It always accepts an urgent record.
 func (s *Store) Note(r records.Record) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	isFull := len(s.notes) >= maxNotes || s.noteBytes >= maxNoteBytes
-	if isFull && !r.Urgent { // a caller notes each urgent record only once
+	if isFull && !r.Urgent { // A caller notes each urgent record only once, so their number is limited.
 		s.stats.DroppedNotes.Add(1)
 		return false
 	}
@@ -53,7 +53,7 @@ func (s *Store) applyNotes() []records.Entry {
 
 // writeNotes writes the notes in batches. It waits for neither disk nor peers, or the queue would overflow meanwhile.
 func (s *Store) writeNotes(ctx context.Context) {
-	var pushes sync.WaitGroup // at most pushNotesFor/noteDelay at a time
+	var pushes sync.WaitGroup // At most pushNotesFor/noteDelay pushes run at a time.
 	defer pushes.Wait()
 	for {
 		select {
@@ -74,8 +74,8 @@ func (s *Store) writeNotes(ctx context.Context) {
 // PushNotes writes the queued notes now.
 func (s *Store) PushNotes(ctx context.Context) { s.pushToAll(ctx, s.applyNotes()) }
 
-// pushToAll pushes one batch at a time to each peer, so that names do not crowd a narrow link. A peer
-// pulls what it has missed, at the latest in [Store.Gather].
+// pushToAll pushes entries to all living peers. Each peer gets one batch at a time, so that names do not crowd a narrow link. A
+// peer pulls what it has missed, at the latest in [Store.Gather].
 func (s *Store) pushToAll(ctx context.Context, entries []records.Entry) {
 	if len(entries) == 0 || len(s.greetedPeers()) == 0 {
 		return

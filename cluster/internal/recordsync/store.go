@@ -1,8 +1,8 @@
 // Package recordsync gives every node all records.
 //
-// The node that takes a write pushes it to the others (push.go). A node that has missed a push pulls what it lacks
-// (pull.go). Decisions must not wait for a write, so they leave notes (notes.go). An answer that claims to be whole first
-// has every member confirm that this node lacks nothing (gather.go).
+// The node that takes a write pushes it to the others (push.go). A node that has missed a push pulls what it lacks (pull.go).
+// Decisions must not wait for a write, so they only queue their changes, which are called notes (notes.go). Before a list or a
+// backup claims to be complete, every member must confirm that this node lacks nothing (gather.go).
 package recordsync
 
 import (
@@ -27,7 +27,7 @@ var (
 	flushQuery = query.New("records.flush", query.Text, query.Text)
 )
 
-const _ = uint(rpc.MaxQuery - records.MaxMessage - rpc.MaxName - 2) // compiles only if a query can carry any message
+const _ = uint(rpc.MaxQuery - records.MaxMessage - rpc.MaxName - 2) // This compiles only if a query can carry any message.
 
 // Store is this node's copy of the replicated records. It is safe for concurrent use.
 type Store struct {

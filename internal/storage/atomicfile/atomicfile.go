@@ -7,7 +7,8 @@ import (
 	"path/filepath"
 )
 
-// Replace writes path.tmp, which only the owner can read, and commits it. Two calls for one path must not overlap.
+// Replace has write fill path.tmp, which only the owner can read, and then calls [Commit] on it. Two calls for one path must not
+// overlap.
 func Replace(path string, write func(*os.File) error) (replaced bool, err error) {
 	return ReplaceWithSync(path, write, (*os.File).Sync)
 }
@@ -15,7 +16,7 @@ func Replace(path string, write func(*os.File) error) (replaced bool, err error)
 // ReplaceWithSync is Replace for callers that have their own way to sync a file.
 func ReplaceWithSync(path string, write, sync func(*os.File) error) (replaced bool, err error) {
 	temporary := path + ".tmp"
-	_ = os.Remove(temporary) // a killed process may have left it
+	_ = os.Remove(temporary) // A killed process may have left it.
 	f, err := os.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return false, err
@@ -26,8 +27,9 @@ func ReplaceWithSync(path string, write, sync func(*os.File) error) (replaced bo
 	return commit(f, path, sync)
 }
 
-// Commit syncs and closes a temporary file, and renames it to a path in the same directory. If that fails, it removes the
-// file. If it has replaced the path and still returns an error, a loss of power may bring the old file back.
+// Commit syncs and closes a temporary file, and renames it to a path in the same directory. If that fails, it removes the file.
+// If replaced is true and there is an error too, the directory could not be synced, and a loss of power may bring the old file
+// back.
 func Commit(f *os.File, path string) (replaced bool, err error) {
 	return commit(f, path, (*os.File).Sync)
 }

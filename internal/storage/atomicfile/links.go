@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 )
 
-// FollowLinks returns the file to which a path leads, even if that does not exist yet. Replace that file rather than the
-// path, or a link would be lost.
+// FollowLinks returns the file to which a path leads through symbolic links, even if that file does not exist yet. Replace that
+// file rather than the path, or a link would be lost.
 func FollowLinks(path string) (string, error) {
 	const maxLinks = 40
 	for range maxLinks {
@@ -18,7 +18,7 @@ func FollowLinks(path string) (string, error) {
 			return "", err
 		}
 		target, err := os.Readlink(path)
-		if err != nil { // it is no link
+		if err != nil { // The path is no link.
 			return filepath.Join(dir, name), nil
 		}
 		path = target

@@ -7,7 +7,7 @@
 //	head        a [Head] as JSON
 //	text        a clock, then blocks and calendars as in the text of a snapshot
 //	records     a chunk of entries, as in the file of records; any number
-//	partition   a clock, then a sealed history as in the change log; at most one for each partition
+//	partition   a clock, then a sealed lineage as in the change log; at most one for each partition
 //	end         the SHA-256 of all bytes before this frame, then an [End] as JSON
 //
 // A clock is a reading of the deciding clock and one of the wall clock, in 8 bytes each. Records come before
@@ -34,7 +34,7 @@ const (
 	magic  = "weir backup "
 	header = magic + "1\n"
 
-	// MaxFrame is the size of the largest frame: a partition with 16 million words.
+	// MaxFrame is the size of the largest frame in bytes, which suffices for a partition with 16 million words.
 	MaxFrame = 256 << 20
 
 	// MediaType is the Content-Type of a backup.
@@ -44,7 +44,7 @@ const (
 	PreferProgress = "processing"
 )
 
-// The kinds of frame.
+// These are the kinds of frame, in the order of the file.
 const (
 	headFrame changelog.Kind = iota + 1
 	TextFrame
@@ -90,7 +90,7 @@ func NewWriter(to io.Writer, head Head) *Writer {
 	w := &Writer{digest: sha256.New()}
 	w.to = io.MultiWriter(to, w.digest)
 	_, w.err = io.WriteString(w.to, header)
-	_ = w.writeJSON(headFrame, nil, head) // the next call returns the error
+	_ = w.writeJSON(headFrame, nil, head) // The next call returns the error.
 	return w
 }
 
@@ -193,7 +193,7 @@ func (r *Reader) nextFrame() (changelog.Kind, []byte, error) {
 	if err := r.read(changelog.FrameOverhead); err != nil {
 		return 0, nil, err
 	}
-	size := int64(binary.BigEndian.Uint32(r.frame.Bytes())) // of the kind, which is read, and the content
+	size := int64(binary.BigEndian.Uint32(r.frame.Bytes())) // The size covers the kind, which is read, and the content.
 	if size > MaxFrame {
 		return 0, nil, r.Damaged()
 	}

@@ -15,12 +15,12 @@ type Report struct {
 	Warnings   []string  `json:"warnings"`
 }
 
-// Outcome counts what a restore does with the things of one kind. It skips all but the merged ones.
+// Outcome counts what a restore does with the things of one kind. Only the merged things change the cluster.
 type Outcome struct {
 	Kind    string `json:"kind"`
 	Merged  int    `json:"merged"`
 	Present int    `json:"present"` // Present counts the things that the cluster has already.
-	Newer   int    `json:"newer"`   // Newer counts those that the cluster has changed or removed since the backup.
+	Newer   int    `json:"newer"`   // Newer counts the things that the cluster has changed or removed since the backup.
 	Expired int    `json:"expired"`
 }
 
@@ -42,7 +42,8 @@ type Conflict string
 
 func (c Conflict) Error() string { return string(c) }
 
-// Progress is told that a backup or a restore goes on. It is no function, so that a [Target] stays comparable.
+// Progress is notified while a backup or a restore advances. It is an interface and no function, so that a [Target] stays
+// comparable.
 type Progress interface{ Advance() }
 
 // Source is what the layers above the cluster add to a backup.

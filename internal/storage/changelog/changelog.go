@@ -6,8 +6,8 @@
 // A frame of kind 0 is a mark with the ID of a snapshot, in 8 bytes. The frames after it are the changes
 // since that snapshot was begun. So a change log is never applied to a snapshot that it does not continue.
 //
-// A frame of kind 0 without an ID is a seal, which follows each write once that has reached the disk. So bad
-// bytes at the end of the file are a torn write, which costs only itself. Those before an intact frame are damage.
+// A frame of kind 0 without an ID is a seal. The writer appends one after each write has reached the disk. So bad bytes at the
+// end of the file are a torn write, which loses only that write. Bad bytes before an intact frame are damage.
 package changelog
 
 import (
@@ -31,7 +31,7 @@ const (
 const (
 	headSize = 8
 	idSize   = 8
-	maxTail  = 8 << 20 // bytes after which a writer syncs by itself, to free their memory
+	maxTail  = 8 << 20 // maxTail is the number of bytes after which a writer syncs by itself, to free their memory.
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -73,7 +73,8 @@ func NewWriter(path string, snapshot uint64, size int64) *Writer {
 // Size returns the size of the file.
 func (w *Writer) Size() int64 { return w.synced + int64(w.written) }
 
-// Append writes a frame. After an error, add no other before [Writer.Sync] has succeeded, or memory grows.
+// Append writes a frame, but waits for the disk only after maxTail bytes. After an error, append no further frame before
+// [Writer.Sync] has succeeded, because the writer keeps them all in memory.
 func (w *Writer) Append(kind Kind, content []byte) error {
 	w.tail, w.dirty = appendFrame(w.tail, kind, content), true
 	if len(w.tail) >= maxTail {
@@ -120,7 +121,8 @@ func (w *Writer) Sync() error {
 		return err
 	}
 	if err := w.fsync(w.file); err != nil {
-		w.written = 0 // Linux has dropped the pages, so another fsync would succeed without writing them
+		// Linux has dropped the pages, so another fsync would succeed without writing them. Write them again.
+		w.written = 0
 		return err
 	}
 	if w.unnamed {
@@ -133,11 +135,11 @@ func (w *Writer) Sync() error {
 		w.tail = nil
 	}
 	w.tail = appendFrame(w.tail[:0], mark, nil)
-	_ = w.flush() // the frames are safe without their seal, which the next write repeats
+	_ = w.flush() // The frames are safe without their seal, which the next write repeats.
 	return nil
 }
 
-// Trim removes the frames before a mark, whose snapshot is on the disk now. After an error the change log is
+// Trim removes the frames before the mark at position, once that mark's snapshot is on the disk. After an error the change log is
 // still intact.
 func (w *Writer) Trim(position int64) error {
 	old := w.file
@@ -148,7 +150,7 @@ func (w *Writer) Trim(position int64) error {
 	if !replaced {
 		return err
 	}
-	w.file, w.synced, w.written = nil, w.synced-position, 0 // flush opens the new file
+	w.file, w.synced, w.written = nil, w.synced-position, 0 // flush opens the new file.
 	return errors.Join(err, old.Close(), w.flush())
 }
 

@@ -14,7 +14,8 @@ import (
 // Gap is the kind by which [Read] reports damage. It has no content.
 const Gap = mark
 
-// LoadError says why a change log was not loaded. It does not wrap its cause, which callers would take for that of the snapshot.
+// LoadError says why a change log was not loaded. It does not wrap its cause, because callers would mistake that for an error of
+// the snapshot.
 type LoadError struct {
 	Path  string
 	Cause error
@@ -46,7 +47,7 @@ func Read(path string, snapshot uint64, apply func(kind Kind, content []byte) er
 	if err != nil {
 		return 0, err
 	}
-	if stat.IsDir() { // its size may be 0
+	if stat.IsDir() { // A directory's size may be 0, so it could pass for an empty log.
 		return 0, &fs.PathError{Op: "read", Path: path, Err: syscall.EISDIR}
 	}
 	w := window{file: file, size: int(stat.Size())}
@@ -77,7 +78,7 @@ func Read(path string, snapshot uint64, apply func(kind Kind, content []byte) er
 type frame struct {
 	kind Kind
 	at   int
-	id   []byte // of a mark
+	id   []byte // id is the content of a mark, and empty for a seal.
 	gap  bool
 }
 
@@ -107,7 +108,8 @@ func split(w *window) (frames []frame, end int) {
 	return frames, end
 }
 
-// after returns the frames from the mark of the snapshot on, or else from the first gap on.
+// after returns the frames from the mark of the snapshot on. Without that mark, it returns the frames from the first gap on,
+// because the gap may hide the mark.
 func after(snapshot uint64, frames []frame) (rest []frame, found bool) {
 	for i, f := range frames {
 		if f.kind == mark && len(f.id) == idSize && binary.BigEndian.Uint64(f.id) == snapshot {
@@ -125,14 +127,15 @@ func after(snapshot uint64, frames []frame) (rest []frame, found bool) {
 // DamagedSuffix ends the name under which a damaged file is kept.
 const DamagedSuffix = ".damaged"
 
-// KeepDamaged copies a damaged change log. If the disk is too full for that, it gives the file a second name.
+// KeepDamaged copies a damaged change log to a name with DamagedSuffix. If the disk is too full for that, it makes a hard link
+// instead.
 func KeepDamaged(path string) error {
 	file, err := os.ReadFile(path)
 	if err != nil {
 		return err
 	}
 	kept := path + DamagedSuffix
-	_ = os.Remove(kept) // of earlier damage
+	_ = os.Remove(kept) // This may be left from earlier damage.
 	if writeFile(kept, file) != nil {
 		_ = os.Remove(kept)
 		if err := os.Link(path, kept); err != nil {

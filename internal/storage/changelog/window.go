@@ -21,7 +21,8 @@ type window struct {
 	err   error  // err is the first error of a read. Once it is set, the window finds no frame.
 }
 
-// read returns n bytes that are valid until the next call, or nil.
+// read returns n bytes from the position at, which are valid until the next call. It returns nil after an error, or if the file
+// is too short.
 func (w *window) read(at int, n int64) []byte {
 	if w.err != nil || n > int64(w.size-at) {
 		return nil
@@ -40,7 +41,7 @@ func (w *window) read(at int, n int64) []byte {
 // parse is [ParseFrame] at a position of the file.
 func (w *window) parse(at int) (kind Kind, content []byte, ok bool) {
 	head := w.read(at, FrameOverhead)
-	if head == nil || Kind(head[headSize]) > maxKind { // saves most checksums in a search through damage
+	if head == nil || Kind(head[headSize]) > maxKind { // This saves most checksums in a search through damage.
 		return 0, nil, false
 	}
 	return ParseFrame(w.read(at, headSize+int64(binary.BigEndian.Uint32(head))))

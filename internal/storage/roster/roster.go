@@ -11,11 +11,11 @@ import (
 // AwaitAtLeast is how long a node awaits members even if their counts expire sooner.
 const AwaitAtLeast = time.Hour
 
-// maxMet bounds the members that a roll remembers to have met. It forgets the earliest first.
+// maxMet bounds the number of members that a roster remembers having met. It forgets the earliest first.
 const maxMet = 1024
 
-// A Roster is one node's list of the cluster's members, as in a roll call: which of them it sees, which it has met, and which it still
-// awaits. It is safe for concurrent use.
+// A Roster is one node's list of the cluster's members: which of them it sees, which it has met, and which it still awaits. A
+// member is met once it has been seen active, or need not return. A Roster is safe for concurrent use.
 type Roster struct {
 	self   string      // self is the name of this node.
 	awaits atomic.Bool // awaits says that awaited is not empty. It can be read without mu.
@@ -37,7 +37,7 @@ type Member struct {
 	Decides bool // Decides says that the member is active, so the others get the counts of its disk.
 }
 
-// New returns the roll of a node that awaits nobody.
+// New returns the roster of a node that awaits no member.
 func New(self string) *Roster { return &Roster{self: self, awaited: make(map[uint32]string)} }
 
 // Saved returns what the node's disk needs for [Roster.Resume]: all members that it sees or awaits.
@@ -58,7 +58,7 @@ func (r *Roster) Saved() Saved {
 	return s
 }
 
-// Saved is a roll on a disk. A disk without names has only Unnamed, with its own node among them.
+// Saved is a roster as a disk stores it. A disk that has only IDs yields only Unnamed, which then includes that disk's own node.
 type Saved struct {
 	Self    string   `json:"self"`
 	Members []string `json:"members,omitempty"`
@@ -80,7 +80,7 @@ func (r *Roster) Resume(s Saved) {
 	case s.Self == "":
 		r.renamed = !slices.Contains(s.Unnamed, ID(r.self))
 	case s.Self != r.self:
-		r.meet(ID(s.Self)) // this node has its counts
+		r.meet(ID(s.Self)) // The node was renamed, and has the counts of its former name.
 	}
 	r.review(nil)
 }
@@ -99,15 +99,15 @@ func (r *Roster) See(members []Member) {
 	r.review(nil)
 }
 
-// Arrive notes that this node decides, and so reports that to the others. A node that first sees it leaving cannot
-// know whether it hands its counts over, or was stopped while it started.
+// Arrive notes that this node is active, so that its attendance lists it as met. Another node that first sees this one leaving
+// could not know otherwise whether it hands its counts over, or was stopped while it started.
 func (r *Roster) Arrive() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.meet(ID(r.self))
 }
 
-// Learn adds to the roll the members that other nodes have met, and those that they await.
+// Learn adds what other nodes know to the roster: the members that they have met, and the members that they await.
 func (r *Roster) Learn(others []Attendance) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -126,7 +126,7 @@ func (r *Roster) Learn(others []Attendance) {
 	r.review(others)
 }
 
-// Forget stops awaiting a member, and reports whether the node did.
+// Forget stops awaiting a member, and reports whether that member was awaited.
 func (r *Roster) Forget(name string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -145,8 +145,8 @@ func (r *Roster) Dismiss() {
 	r.dismiss()
 }
 
-// Expire dismisses the awaited members once their counts have expired. Call it regularly while the node [Roster.Awaits]
-// any, with a steady clock and the time for which counts last from now on.
+// Expire dismisses the awaited members once their counts have expired. Call it regularly while [Roster.Awaits] is true. now is a
+// reading of a steady clock, and countsLast is how long counts last from now on.
 func (r *Roster) Expire(now, countsLast time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -161,7 +161,7 @@ func (r *Roster) Expire(now, countsLast time.Duration) {
 // Awaits reports whether the node awaits a member. It takes no lock.
 func (r *Roster) Awaits() bool { return r.awaits.Load() }
 
-// Attendance returns what the node tells the others.
+// Attendance returns what the node reports to the others.
 func (r *Roster) Attendance() Attendance {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -177,6 +177,7 @@ func (r *Roster) attendance() Attendance {
 	return a
 }
 
+// meet notes that no node needs to wait for a member any more. The caller must hold mu.
 func (r *Roster) meet(id uint32) {
 	delete(r.awaited, id)
 	if slices.Contains(r.met, id) {
@@ -188,7 +189,8 @@ func (r *Roster) meet(id uint32) {
 	r.met = append(r.met, id)
 }
 
-// review ends the wait if nobody is absent. The members that are left are then the former names of renamed nodes.
+// review ends the wait if no member is absent. Any members that are still awaited are then the former names of renamed nodes. The
+// caller must hold mu.
 func (r *Roster) review(others []Attendance) {
 	if len(Absent(append(slices.Clip(others), r.attendance()))) == 0 {
 		r.dismiss()

@@ -12,7 +12,7 @@ type Paths struct {
 	Changes string
 	// Records has the overrides, the names of reported customers, and the history. The first record creates it.
 	Records string
-	// Sketch exists while the node has estimates for keys that had no room.
+	// Sketch has the approximate counts of keys for which the node had no capacity. It exists only while there are any.
 	Sketch string
 	// Notices has the notices that the node could neither deliver nor hand over when it last stopped.
 	Notices string
