@@ -22,7 +22,7 @@ var mayName = map[string]string{
 	"policy/operation.go":       "gives each kind of an operation's rule its kind of bucket",
 	"policy/operation_plan.go":  "applies the actions of operations",
 	"policy/tries.go":           "counts the tries of a lockout in a quota",
-	"policy/counter.go":         "knows which rules of operations share their words",
+	"policy/signature.go":       "knows which rules of operations share their words",
 	"policy/file/operations.go": "reads the rules of operations",
 	"limiter/operation.go":      "orders the rules of an operation",
 }
