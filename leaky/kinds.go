@@ -157,7 +157,7 @@ var kinds = [...]Traits{
 
 var unknownKind Traits
 
-// Traits returns what other packages may ask about the kind. The caller must not change them.
+// Traits returns the properties of the kind. The caller must not change them.
 func (k Kind) Traits() *Traits {
 	if int(k) >= len(kinds) {
 		return &unknownKind

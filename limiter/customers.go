@@ -61,8 +61,8 @@ func (l *Limiter) PreviewOverrides(ctx context.Context, list ...Override) (*prev
 	return l.customers.PreviewOverrides(ctx, list...)
 }
 
-// RemoveOverride removes an override on all nodes, and reports whether this node had it. It also removes one
-// that this node does not know of yet. The error is a [*policy.FieldError], or one of [Limiter.SetOverrides].
+// RemoveOverride removes an override on all nodes, and reports whether this node had it. The removal also works if this node does
+// not know of the override yet. The error is a [*policy.FieldError], or one of [Limiter.SetOverrides].
 func (l *Limiter) RemoveOverride(ctx context.Context, by string, s Subject, name string) (wasSet bool, _ cluster.Written, _ error) {
 	return l.customers.RemoveOverride(ctx, by, s, name)
 }

@@ -10,7 +10,7 @@ func (l *Limiter) PlanAndRecordName(ctx context.Context, b *Batch) {
 	l.recordName(item, &item.plan.Periods[0])
 }
 
-// CountAfter plans the first request of a batch, and counts and records it after a pause.
+// CountAfter plans the first request of a batch, and counts and observes it after a pause.
 func (l *Limiter) CountAfter(ctx context.Context, b *Batch, pause func()) {
 	p := l.engine.InForce()
 	items := l.resolvePeriods(ctx, p, l.plan(p, nil, b.items))

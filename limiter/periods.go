@@ -91,7 +91,7 @@ func (i *Item) appendProposed(dst []periodOf) []periodOf {
 	return dst
 }
 
-// agreeOnPeriods replaces each proposed period by the one that the owner of its partition chooses.
+// agreeOnPeriods replaces each proposed period by the choice of its partition's owner.
 func (l *Limiter) agreeOnPeriods(ctx context.Context, p *engine.InForce, periods []periodOf) {
 	list := make([]engine.Proposal, len(periods))
 	for i, of := range periods {

@@ -146,7 +146,7 @@ func (s Sketch) TakeChanged() bool { return s.sketch.TakeChanged() }
 // Encode writes the sketch.
 func (s Sketch) Encode(w io.Writer) error { return s.sketch.Encode(w) }
 
-// Decode replaces the sketch by one that Encode has written, in size bytes. It adds shift to the instants of that sketch.
+// Decode replaces the sketch by the output of Encode, which takes size bytes. It adds shift to the instants of that sketch.
 func (s Sketch) Decode(r io.Reader, size, shift int64) error {
 	return s.sketch.Decode(r, size, shift)
 }

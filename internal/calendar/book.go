@@ -66,9 +66,9 @@ func (h History) isPast(now time.Time) bool {
 // Adopt returns the book of a node whose policy has the calendars own, given the books of other nodes. complete says that others
 // has the book of every node that may have another policy.
 //
-// A node that returns with an old policy file must not undo an edit. So the node's calendar replaces the one in force only if it
-// is an edit itself: the node has just given up the calendar in force, or brings one that the bucket never had. Otherwise the
-// node follows the others, until none of them has the calendar in force any more.
+// A node that returns with an old policy file must not undo an edit. So the node's calendar replaces the calendar in force only
+// if it is an edit itself: the node has just given up the calendar in force, or brings a calendar that the bucket never had.
+// Otherwise the node follows the others, until none of them has the calendar in force any more.
 func (b Book) Adopt(own map[Key]Period, others []Book, complete bool, now time.Time) Book {
 	adopted := b.merge(own, others, now)
 	for key, period := range own {

@@ -3,8 +3,8 @@
 //
 // Other programs may not rely on this package: any release may change it.
 //
-// It reads and writes the cluster's records and blocks itself, but reaches counters only through package engine.
-// A decision calls nothing here but [Service.NoteRefusal] and [Service.NoteShadowRefusal].
+// It reads and writes the cluster's records and blocks itself, but reaches counters only through package engine. A decision calls
+// nothing here except [Service.NoteRefusal], [Service.NoteShadowRefusal] and [Service.ValidateAPIKey].
 package customers
 
 import (

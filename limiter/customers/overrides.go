@@ -117,7 +117,7 @@ func explainFull(err error) error {
 	return err
 }
 
-// RemoveOverride removes an override on all nodes, even one that this node does not know of yet.
+// RemoveOverride removes an override on all nodes, even if this node does not know of it yet.
 func (sv *Service) RemoveOverride(ctx context.Context, by string, s Subject, name string) (wasSet bool, _ cluster.Written, _ error) {
 	if err := validateKey(s, name); err != nil {
 		return false, cluster.Written{}, err

@@ -55,7 +55,7 @@ type preparation struct {
 	inertParts      func(*Override) []*policy.FieldError
 	validateSubject func(Subject) *policy.FieldError
 
-	rest []Override // rest has the overrides of the list that follow the one that is being added.
+	rest []Override // rest has the overrides of the list after the present one.
 
 	// These fields describe the overrides that have been added so far.
 	set      OverridesSet

@@ -16,9 +16,9 @@ import (
 // refusalLog remembers which requests this node has refused, so that an operator can see why a caller is
 // limited. It is safe for concurrent use.
 //
-// It has two halves, one for callers with an account and one for addresses. So a flood of new addresses
-// displaces no entry of an account. A caller belongs to one page of its half. In a full page, a new
-// entry replaces the one whose latest refusal is oldest. A full log takes 10 to 25 MB.
+// It has two halves, one for callers with an account and one for addresses. So a flood of new addresses displaces no entry of an
+// account. A caller belongs to one page of its half. In a full page, a new entry replaces the entry whose latest refusal is
+// oldest. A full log takes 10 to 25 MB.
 //
 // The log is only in memory, and leaves a node only for other nodes and the admin port. It has a hash of the account. In clear
 // text it has the visitor's address, the application, the route, the bucket and the values of its params, up to 320 bytes and
@@ -69,7 +69,7 @@ type logEntry struct {
 	// bucket is the policy's bucket as it was at the latest refusal. It is nil for operations, checks and descriptors.
 	bucket   *policy.Bucket
 	check    leaky.Check  // check is the check that has refused the latest request. It is zero if no bucket has refused.
-	chosen   PeriodChoice // chosen says what has chosen the period and the limit of check.
+	chosen   PeriodChoice // chosen has the facts that determined the period and the limit of check.
 	ownLimit bool         // ownLimit is true if check has no bucket in the policy, and its request has brought the limit.
 }
 

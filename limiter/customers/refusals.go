@@ -81,7 +81,7 @@ func containsAll(set, values []uint64) bool {
 	return !slices.ContainsFunc(values, func(v uint64) bool { return !slices.Contains(set, v) })
 }
 
-// Search is like [Service.Refusals], whoever the callers are.
+// Search returns this node's refusals of the last ten minutes that match s, the latest first.
 func (sv *Service) Search(ctx context.Context, s Search) []Refusal {
 	if s.Shadow {
 		return sv.searchShadows(s)

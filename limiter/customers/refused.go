@@ -76,7 +76,7 @@ func (sv *Service) NoteRefusal(r *Refused) string {
 }
 
 // dropNeedless removes the placeholders from Params that must not become values of the log entry. A placeholder that the route's
-// path lacks is no part of the count. For one that is also in the key, overrides would apply twice.
+// path lacks is no part of the count. For a placeholder that is also in the key, overrides would apply twice.
 func (r *Refused) dropNeedless(p *policy.Policy) {
 	if r.OfPolicy == nil {
 		return

@@ -9,12 +9,13 @@ import (
 	"weir/policy"
 )
 
-// If an edit adds report to a bucket, its earlier counts have no names until their next request. A record with unlistedPrefix
-// says so, also to nodes that start later, until the last of these periods has ended. Its key ends with the name of the bucket.
+// unlistedPrefix begins the key of a record that says that a bucket has counts without names. If an edit adds report to a bucket,
+// its earlier counts get names only with their next request. The record lasts until the last of these periods has ended, so nodes
+// that start later learn of it, too. Its key ends with the name of the bucket.
 const unlistedPrefix = gapPrefix + "unlisted "
 
-// A second record, with lateReportPrefix, makes lists of usage incomplete. It lasts one period longer, for the list of the
-// previous period. It is separate so that an operator can dismiss it without making previews trust the names.
+// lateReportPrefix begins the key of a second record, which makes lists of usage incomplete. It lasts one period longer, for the
+// list of the previous period. It is separate so that an operator can dismiss it without making previews trust the names.
 const lateReportPrefix = gapPrefix + "late report "
 
 // UnlistedUntil returns until when a reported bucket may have running counts without names, or zero if it has none.

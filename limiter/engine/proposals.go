@@ -13,9 +13,10 @@ import (
 	"weir/rpc"
 )
 
-// Two nodes can get a customer's first requests at once, with different billing days. So each proposes its period to the owner of
-// the counter's partition, and the first proposal wins (limiter/periods.go). The question and the answer of proposeQuery are
-// lists of proposals. They stay texts, so that a decision need not decode an answer that equals its question.
+// proposeQuery lets nodes agree on a customer's period. Two nodes can get the customer's first requests at once, with different
+// billing days. So each proposes its period to the owner of the counter's partition, and the first proposal wins
+// (limiter/periods.go). The question and the answer are lists of proposals. They stay texts, so that a decision need not decode
+// an answer that equals its question.
 var proposeQuery = query.New("names.propose", query.Text, query.Text)
 
 // Proposal is a name for a new period.

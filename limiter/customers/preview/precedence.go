@@ -81,7 +81,7 @@ func winners(overrides []override.Override) map[field]setting {
 	return won
 }
 
-// rivals summarizes the settings of one field by all subjects of a param. Two settings suffice to find the latest one that
+// rivals summarizes the settings of one field by all subjects of a param. Two settings suffice to find the latest setting that
 // differs from any given value.
 type rivals struct {
 	// latest is the latest setting, and other is the latest one with a different value. Each is zero if there is none.
