@@ -160,7 +160,8 @@ func (r *Refused) newEntry(at time.Time, rules *policy.Policy, keys policy.Keys)
 		account = strings.Clone(strings.ToValidUTF8(r.From.Account, "\ufffd"))
 	}
 	wider := keys.GroupHash(r.From)
-	return logEntry{caller: r.Caller, address: address, wider: wider, values: values, owner: rules.AccountHash(keys, r.From), Refusal: Refusal{
+	owner := rules.AccountHash(keys, r.From)
+	return logEntry{caller: r.Caller, address: address, wider: wider, values: values, owner: owner, Refusal: Refusal{
 		Reason: r.Reason, Bucket: r.Bucket, Route: strings.Clone(cmp.Or(string(r.Unlisted), r.Route)), IP: strings.Clone(ip), First: at,
 		Credential: strings.Clone(r.Credential), Application: strings.Clone(r.From.Application), Params: r.params(), Account: account,
 		Namespace: r.Namespace,
