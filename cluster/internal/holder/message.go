@@ -37,7 +37,7 @@ const (
 
 	// To find the holder when no node is known to be it.
 	askStatus       // which role do you have, and which node is the holder?; Number: of the survey
-	statusReply     // Number: of the survey; Flags: the role; Epoch, Node: the holder; Stamp: see onAskStatus
+	statusReply     // Number: of the survey; Flags: the role; Epoch, Node: the holder; Stamp: see breakStamp
 	askCounts       // I recover the partition: send me what you have; Epoch: the new one
 	suggestTakeover // your holder, Node, seems to have failed
 

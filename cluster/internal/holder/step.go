@@ -81,37 +81,57 @@ func (p *Partition) Busy() bool {
 		p.lease.next.exists() || p.copy.merging.exists() || p.role == roleHolder && p.inquiry.number != 0
 }
 
-// IdleUntil returns the time before which Tick has nothing to do, unless a message, a decision
-// or another [Situation] changes that. It returns 0 if there may be something to do now.
+// IdleUntil returns the time before which Tick has nothing to do, unless a message, a decision or another [Situation] changes
+// that. It returns 0 if there may be something to do now.
+//
+// A node has a thousand partitions, most of them idle, and ticking them all with each beat would waste CPU time. The price is
+// that the conditions here must mirror maintain: any work that maintain gains needs a condition here, or it is left undone.
 func (p *Partition) IdleUntil() int64 {
-	if p.Busy() || p.local != nil || p.copy.restored || p.isOwner() != (p.role == roleHolder) || p.situation != p.peers.situationWithoutPauses() {
+	hasCountsToOffer := p.local != nil || p.copy.restored
+	leaseMustMove := p.isOwner() != (p.role == roleHolder)
+	if p.Busy() || hasCountsToOffer || leaseMustMove || p.situation != p.peers.situationWithoutPauses() {
 		return 0
 	}
-	switch p.role {
-	case roleNone:
+	switch {
+	case p.role == roleNone:
 		return math.MaxInt64
-	case roleReplica:
-		if p.peers.unreachable(p.holder) { // each tick withdraws the holder's confirmation
-			return 0
-		}
-		if p.confirmedAtPause == p.peers.pauses.Load() && p.peers.inView(p.holder) {
-			return p.copy.checkedAt + int64(checkReplica)
-		}
-	case roleHolder:
-		want, owns := p.replicaPlace()
-		replica := &p.lease.replica
-		sent := want.IsZero() || !replica.lags() && replica.inFlight == 0 && p.peers.inView(want)
-		if p.contested {
-			return 0
-		}
-		if p.journaling.unreplicated && p.peers.missesMembers() {
-			return 0
-		}
-		if owns && sent && replica.to == want && replica.revocation == 0 && len(p.lease.obsolete) == 0 && len(p.lease.arrivals) == 0 {
-			return math.MaxInt64
-		}
+	case p.role == roleReplica && p.replicaIsIdle():
+		return p.copy.checkedAt + int64(checkReplica)
+	case p.role == roleHolder && p.holderIsIdle():
+		return math.MaxInt64
 	}
 	return 0
+}
+
+// replicaIsIdle reports whether maintainCopy has nothing to do for this replica before its next regular question to the holder.
+func (p *Partition) replicaIsIdle() bool {
+	if p.peers.unreachable(p.holder) { // Each tick withdraws the holder's confirmation.
+		return false
+	}
+	isConfirmed := p.confirmedAtPause == p.peers.pauses.Load()
+	return isConfirmed && p.peers.inView(p.holder) // A holder outside the view can become gone just by silence.
+}
+
+// holderIsIdle reports whether maintain has nothing to do for this holder.
+func (p *Partition) holderIsIdle() bool {
+	if p.contested { // A tick must end the degraded answers.
+		return false
+	}
+	if p.journaling.unreplicated && p.peers.missesMembers() { // The journal becomes due just by time.
+		return false
+	}
+	if awaitsOtherCopies := len(p.lease.obsolete) > 0 || len(p.lease.arrivals) > 0; awaitsOtherCopies {
+		return false
+	}
+	want, owns := p.replicaPlace()
+	replica := &p.lease.replica
+	if isInPlace := owns && replica.to == want && replica.revocation == 0; !isInPlace {
+		return false
+	}
+	if want.IsZero() {
+		return true
+	}
+	return !replica.lags() && replica.inFlight == 0 && p.peers.inView(want)
 }
 
 // maintain does everything that is due in the present role.

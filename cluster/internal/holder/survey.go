@@ -180,20 +180,37 @@ func (p *Partition) onAskStatus(from rpc.Node, m *rpc.Message) {
 	if p.peers.replaced(p.holder) {
 		reply.Flags |= flagReplaced
 	}
-	at := p.clock()
-	if since, ok := p.brokenSince(at); ok {
-		reply.Stamp = rpc.Stamp{Lineage: 1, Clock: leaky.Word(since), Number: uint64(p.countsEnd(at) - at)}
-	}
+	reply.Stamp = p.breakStamp()
 	p.sendMessage(from, reply)
+}
+
+// breakStamp returns the stamp by which the answer to a survey reports that the cluster has lost a member. It is zero if this node
+// knows of no such loss. The stamp describes no lineage: Lineage is 1 only so that package rpc sends it. Clock is the time of the
+// loss, which package rpc converts to the receiver's clock, and Number is how long the lost counts would last.
+func (p *Partition) breakStamp() rpc.Stamp {
+	at := p.clock()
+	since, ok := p.brokenSince(at)
+	if !ok {
+		return rpc.Stamp{}
+	}
+	return rpc.Stamp{Lineage: 1, Clock: leaky.Word(since), Number: uint64(p.countsEnd(at) - at)}
+}
+
+// readBreakStamp notes the loss that another node's breakStamp reports, if there is one.
+func (p *Partition) readBreakStamp(s *rpc.Stamp) {
+	if s.Lineage == 0 {
+		return
+	}
+	ago := p.clock() - int64(s.Clock)
+	countsLast := int64(min(s.Number, uint64(2*leaky.MaxWindow)))
+	p.peers.learnBreak(p.now-ago, p.now+countsLast)
 }
 
 // onStatusReply handles the answer to a survey, or to askHolder. A survey ends early if a node without the lease finds a node
 // with it.
 func (p *Partition) onStatusReply(from rpc.Node, m *rpc.Message) {
 	f := finding{role(m.Flags &^ flagReplaced), m.Epoch, m.Node, m.Flags&flagReplaced != 0}
-	if m.Stamp.Lineage != 0 {
-		p.peers.learnBreak(p.now-(p.clock()-int64(m.Stamp.Clock)), p.now+int64(min(m.Stamp.Number, uint64(2*leaky.MaxWindow))))
-	}
+	p.readBreakStamp(&m.Stamp)
 	if p.leaseQuery != 0 && m.Number == p.leaseQuery {
 		p.leaseQuery = 0
 		p.onLeaseQueryReply(from, f)
