@@ -42,9 +42,13 @@ type guard struct {
 func newGuard(inner Transport, log *slog.Logger) *guard {
 	g := &guard{Transport: inner, log: log, accepted: make(chan net.Conn), open: fair.Conns{Limit: maxStreams}}
 	g.ctx, g.cancel = context.WithCancel(context.Background())
-	g.workers.Go(g.accept)
 	return g
 }
+
+// serve begins to pass the peers' streams to the library. It must wait until the library has started, because the library
+// listens before it knows its own node. A peer's report that this node has left would be dropped then, instead of refuted, and
+// the peers would ignore the restarted node for seconds.
+func (g *guard) serve() { g.workers.Go(g.accept) }
 
 // StreamCh implements memberlist.Transport.
 func (g *guard) StreamCh() <-chan net.Conn { return g.accepted }
@@ -87,8 +91,8 @@ func (g *guard) drain() {
 		case <-g.ctx.Done():
 			return
 		case <-g.PacketCh():
-		case s := <-g.accepted:
-			s.Close()
+		case c := <-g.Transport.StreamCh():
+			c.Close()
 		}
 	}
 }

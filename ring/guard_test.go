@@ -21,6 +21,7 @@ import (
 func guarded(t *testing.T, w *world, log *slog.Logger) *guard {
 	t.Helper()
 	g := newGuard(w.net.Transport(address(1)), log)
+	g.serve()
 	t.Cleanup(func() {
 		if err := errors.Join(g.Shutdown(), g.Shutdown()); err != nil {
 			t.Error(err)
