@@ -15,7 +15,7 @@ import (
 	"weir/internal/memory"
 )
 
-// The bounds of this port:
+// Envoy's port has these bounds:
 //
 //   - files: 4 MiB each; together 32 MiB and a million values, or about 75,000 descriptors.
 //   - connections: 16,384, with 1,024 concurrent calls each; gateways reconnect after about 10 minutes.
@@ -24,15 +24,16 @@ import (
 //   - all unfinished calls and headers: 64 MiB, at least 16 KiB a call. Beyond it, the host that holds most loses its
 //     largest connection. The 16 KiB of up to 12,288 decisions come on top, so that the node's queue is full first.
 //
-// A node with less than 1 GiB has fewer connections and seats, in proportion.
+// A node with less than 1 GiB allows proportionally fewer connections and exempt calls.
 
 const (
-	maxMemory      = 64 << 20 // of all calls together
-	callMemory     = 16 << 10 // of a call without headers and message: its stream and goroutine
+	maxMemory      = 64 << 20 // bytes that all calls may hold together
+	callMemory     = 16 << 10 // bytes for the stream and the goroutine of a call, without its headers and message
 	arrivalTimeout = 10 * time.Second
 
-	// A seat exempts one call for a decision from the charge of callMemory. maxSeats is the number of decisions that a node's
-	// queue can hold: 8,192 wait, and up to 4,096 run. So a flood gets UNAVAILABLE from the queue, and keeps its connections.
+	// maxExemptCalls is how many calls for a decision are exempt from the charge of callMemory. It equals the number of decisions
+	// that a node's queue can hold: 8,192 wait, and up to 4,096 run. So a flood fills the queue before the budget, gets
+	// UNAVAILABLE, and keeps its connections.
 	maxExemptCalls = 8192 + 4096
 )
 
@@ -43,17 +44,16 @@ var (
 
 // budget bounds the memory of calls, and the time that they may take to arrive.
 //
-// gRPC buffers a whole message before it reports anything, so the budget counts at the connection:
-// every byte since the start of its oldest pending call may still be in memory. Calls take
-// milliseconds, so this is little unless one stalls. Beyond maxMemory, the host that holds the most
-// loses its largest connection.
+// gRPC buffers a whole message before it reports anything, so the budget counts at the connection: every byte since the start of
+// the connection's oldest pending call may still be in memory. Calls take milliseconds, so this is little unless a call stalls.
+// Beyond maxMemory, the host that holds the most memory loses its largest connection.
 type budget struct {
-	refused func(from net.Addr, cause error) // refused is told of each call that the budget ends.
-	memory  int64                            // memory is the process's memory in bytes. Less than 1 GiB lowers the number of seats.
+	refused func(from net.Addr, cause error) // refused is called for each call that the budget ends.
+	memory  int64                            // memory is the process's memory in bytes. Less than 1 GiB lowers the number of exempt calls.
 
-	mu          sync.Mutex           // mu guards the fields below, and those of all connections and calls.
+	mu          sync.Mutex           // mu guards the fields below, and the mutable fields of all connections and calls.
 	held        int64                // held is the bytes that all open connections hold.
-	exemptCalls int                  // exemptCalls counts the calls that have a seat, and so are not charged callMemory.
+	exemptCalls int                  // exemptCalls counts the unfinished calls that are not charged callMemory.
 	conns       map[*connection]bool // conns has the connections that are open.
 }
 
@@ -64,14 +64,14 @@ type connection struct {
 	host   string
 
 	pending list.List    // pending has each *call that may receive more bytes, the oldest first.
-	frames  frameScanner // frames measures headers that have not ended, of which gRPC reports nothing.
+	frames  frameScanner // frames measures incomplete headers, which gRPC buffers without reporting them.
 	read    int64        // read counts all bytes that the connection has received.
 	charged int64        // charged is the sum of the charges of its calls.
 	unsent  int64        // unsent is the bytes of answers that are not written yet.
 	held    int64        // held is the connection's part of budget.held.
 }
 
-// call is the share of one call in a budget.
+// call tracks the memory and the arrival of one call in a budget.
 type call struct {
 	conn    *connection
 	method  string
@@ -80,12 +80,14 @@ type call struct {
 	pending *list.Element // pending is the call's element of conn.pending. It is nil once nothing more can arrive.
 	start   int64         // start is the value of conn.read when the call began.
 	charged int64         // charged is the bytes that the call holds until its end, and 0 afterwards.
-	exempt  bool          // exempt says that the call counts in budget.seats.
+	exempt  bool          // exempt is true while the call counts in budget.exemptCalls.
 
-	// stopWatching keeps the end of the call's context from ending the call. Once gRPC has begun a call, it reports the end itself.
+	// stopWatching cancels the callback that ends the call when its context ends. Once gRPC has begun a call, gRPC reports the
+	// end itself.
 	stopWatching func() bool
 }
 
+// listener adds each connection that it accepts to a budget.
 type listener struct {
 	net.Listener
 	budget *budget
@@ -101,7 +103,8 @@ func (l listener) Accept() (net.Conn, error) {
 	return c, nil
 }
 
-// connAddr leads from a call to its connection, of which gRPC reveals nothing else.
+// connAddr is a remote address that points back to its connection. The address is all that gRPC reveals to a call about its
+// connection.
 type connAddr struct {
 	net.Addr
 	conn *connection
@@ -129,14 +132,15 @@ func (c *connection) Close() error {
 	return c.Conn.Close()
 }
 
-// remove takes the connection out of the budget. The caller holds the lock.
+// remove takes the connection out of the budget. The caller must hold budget.mu.
 func (c *connection) remove() {
 	c.budget.held -= c.held
 	c.held = 0
 	delete(c.budget.conns, c)
 }
 
-// update runs change under the lock, and then enforces the budget.
+// update runs change with budget.mu held, and recomputes the connection's memory. It then drops connections until the total is
+// within maxMemory.
 func (c *connection) update(change func()) {
 	b := c.budget
 	b.mu.Lock()
@@ -152,7 +156,7 @@ func (c *connection) update(change func()) {
 	for b.held > maxMemory {
 		greedy := b.greediest()
 		greedy.remove()
-		_ = greedy.SetDeadline(time.Unix(1, 0)) // makes gRPC close it; Close could block under TLS
+		_ = greedy.SetDeadline(time.Unix(1, 0)) // A past deadline makes gRPC close the connection. Close could block under TLS.
 		for greedy.pending.Len() > 0 {
 			call := greedy.pending.Front().Value.(*call)
 			call.end()
@@ -165,6 +169,7 @@ func (c *connection) update(change func()) {
 	}
 }
 
+// greediest returns the largest connection of the host that holds the most memory. The caller must hold b.mu.
 func (b *budget) greediest() (found *connection) {
 	hosts := make(map[string]int64)
 	for c := range b.conns {
@@ -178,7 +183,7 @@ func (b *budget) greediest() (found *connection) {
 	return found
 }
 
-// begin adds a call with that many bytes of headers. It returns nil if the connection is closed.
+// begin adds a call whose headers have the given number of bytes. It returns nil if the connection is closed.
 func (c *connection) begin(method string, headers int, cancel context.CancelFunc) (added *call) {
 	c.update(func() {
 		if c.budget.conns[c] {
@@ -191,6 +196,7 @@ func (c *connection) begin(method string, headers int, cancel context.CancelFunc
 	return added
 }
 
+// expire ends the call if it has not fully arrived yet. The call's timer runs it after arrivalTimeout.
 func (c *call) expire() {
 	late := false
 	c.conn.update(func() {
@@ -203,9 +209,9 @@ func (c *call) expire() {
 	}
 }
 
-// The callers of the following methods hold the lock.
+// The callers of the following methods must hold budget.mu.
 
-// tryExempt gives a decision a seat, if one is free.
+// tryExempt exempts a call for a decision from the charge of callMemory, unless too many calls are exempt already.
 func (c *call) tryExempt() {
 	if c.method != rls.RateLimitService_ShouldRateLimit_FullMethodName {
 		return
@@ -234,6 +240,7 @@ func (c *call) arrive() {
 	}
 }
 
+// end returns the call's memory to the budget, and cancels its context. It may be called more than once.
 func (c *call) end() {
 	if c.exempt {
 		c.exempt = false

@@ -15,7 +15,7 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// codec is gRPC's usual codec, but bounds requests, and accepts values of descriptors that are not UTF-8.
+// codec is gRPC's usual codec, but it bounds requests, and accepts descriptors whose values are not UTF-8.
 //
 // Gateways copy headers into descriptors, and most of them admit a request if the call fails. So
 // with the usual codec, a client could escape all limits by one odd byte in a header.
@@ -23,22 +23,22 @@ type codec struct{ encoding.CodecV2 }
 
 func newCodec() codec { return codec{encoding.GetCodecV2(grpcproto.Name)} }
 
-// Numbers of the fields that lead from a request to a value.
+// These protobuf field numbers lead from a request to the value of a descriptor's entry.
 const (
 	descriptorsField = 2
 	entriesField     = 1
 	valueField       = 2
 )
 
-// Limits of a message, in bytes.
+// These constants bound the size of a message, in bytes.
 const (
 	maxMessage  = 4 << 20
-	maxInflated = 256 << 10 // if it was compressed; the budget learns of these bytes only afterwards
-	maxOther    = 4 << 10   // for health and reflection
+	maxInflated = 256 << 10 // after decompression; the budget can count these bytes only once they are in memory
+	maxOther    = 4 << 10   // for health checks and reflection
 )
 
-// maxParts bounds the descriptors and entries of a request together. An empty one has two bytes in the
-// message, and about partMemory in memory.
+// maxParts bounds the total number of descriptors and entries in a request. An empty part takes two bytes in the message, but
+// about partMemory bytes once it is decoded.
 const (
 	maxParts   = 16 * maxDescriptors
 	partMemory = 100
@@ -69,7 +69,7 @@ func (c codec) Unmarshal(data mem.BufferSlice, into any) error {
 	return proto.Unmarshal(message, request)
 }
 
-// fields returns the contents of a message's fields with that number. It stops at a malformed field.
+// fields yields the content of each field of a protobuf message that has the wanted number. It stops at a malformed field.
 func fields(message []byte, wanted protowire.Number) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		for rest := message; ; {
@@ -99,7 +99,7 @@ func repairText(text []byte) {
 	}
 }
 
-// gunzip implements grpc.Decompressor, with a bound.
+// gunzip implements grpc.Decompressor, and refuses a message that inflates to more than maxInflated bytes.
 type gunzip struct{}
 
 func (gunzip) Type() string { return "gzip" }

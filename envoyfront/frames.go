@@ -2,30 +2,30 @@ package envoyfront
 
 import "golang.org/x/net/http2"
 
-// This file follows the frames of an HTTP/2 connection without keeping them. gRPC does not reveal how much of an
-// unfinished head it has buffered, but the frames do.
-
 const frameHeaderSize = 9
 
-// frameScanner follows what a client sends.
+// frameScanner follows the frames that a client sends, without keeping their content.
+//
+// The budget must count incomplete headers, but gRPC does not reveal how much of them it has buffered. The sizes of the HTTP/2
+// frames do.
 type frameScanner struct {
 	preface    string                // preface is the part of the client's preface that has not arrived yet.
-	isNotHTTP2 bool                  // isNotHTTP2 says that the connection did not begin with the preface. Scan then ignores it.
+	isNotHTTP2 bool                  // isNotHTTP2 is true if the connection did not begin with the preface. Scan then ignores it.
 	header     [frameHeaderSize]byte // header collects the header of the next frame.
 	filled     int                   // filled is the number of bytes in header.
 	skip       int                   // skip is the number of bytes before the next frame.
 
-	pendingHeaderBytes int  // pendingHeaderBytes is the size of the block of headers that has begun but not ended, or 0.
-	endsHeaders        bool // endsHeaders says that the present frame is the last of that block.
+	pendingHeaderBytes int  // pendingHeaderBytes is the size of the header block that has begun but not ended, or 0.
+	endsHeaders        bool // endsHeaders is true if the current frame is the last one of that block.
 }
 
 // newFrameScanner returns a scanner that expects a client's preface first.
 func newFrameScanner() frameScanner { return frameScanner{preface: http2.ClientPreface} }
 
-// PendingHeaderBytes returns the bytes of a block of headers that has begun, but not ended.
+// PendingHeaderBytes returns the size of a header block that has begun but not ended, or 0.
 func (s *frameScanner) PendingHeaderBytes() int { return s.pendingHeaderBytes }
 
-// Scan takes the next bytes.
+// Scan consumes the next bytes of the connection.
 func (s *frameScanner) Scan(p []byte) {
 	n := min(len(p), len(s.preface))
 	if s.isNotHTTP2 || string(p[:n]) != s.preface[:n] {

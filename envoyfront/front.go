@@ -2,13 +2,13 @@
 //
 // Other programs may not rely on this package: any release may change it.
 //
-// It only translates: a call becomes descriptors (request.go), the limiter decides them, and the
-// decision becomes the response (response.go). Where the protocol is silent, the front follows
-// envoyproxy/ratelimit. docs/envoy.md lists the differences.
+// The package only translates: a call becomes descriptors (request.go), the limiter decides them, and the decision becomes the
+// response (response.go). Where the protocol leaves a choice, the front follows envoyproxy/ratelimit. docs/envoy.md lists the
+// differences.
 //
-// A node waits for others for three quarters of the gateway's deadline at most, and then on_unreachable decides. With
-// its default, while a node hangs, each other node may admit the whole limit for 0.15 seconds, and charges of that time
-// may be lost. A call that a gateway retries, or that a node stops waiting for, may count twice.
+// A node waits for other nodes for at most three quarters of the gateway's deadline, and then on_unreachable decides. With the
+// default of that setting, while a node hangs, each other node may admit the whole limit for 0.15 seconds, and charges from that
+// time may be lost. A call that a gateway retries, or that a node stops waiting for, may count twice.
 package envoyfront
 
 import (
@@ -39,8 +39,8 @@ import (
 // Config configures a front.
 type Config struct {
 	Limiter *limiter.Limiter
-	Headers bool         // send weir's headers for the client
-	Log     *slog.Logger // should leave out repeated warnings, as that of a node does
+	Headers bool         // Headers adds weir's rate limit headers to responses, for the gateway to send to its client.
+	Log     *slog.Logger // Log should leave out repeated warnings, as a node's logger does.
 
 	// Authorize returns an error unless the value of an Authorization header allows decisions.
 	// If it is nil, calls need no token.
@@ -48,8 +48,8 @@ type Config struct {
 	// Observe receives each decision, and the time that it took.
 	Observe func(allowed, degraded bool, took time.Duration)
 
-	Queue          *admission.Queue // shared with other fronts; default: its own
-	MaxConnections int              // default 16384
+	Queue          *admission.Queue // Queue is shared with the node's other fronts. If it is nil, the front creates its own.
+	MaxConnections int              // MaxConnections defaults to 16,384.
 }
 
 // Front serves one listener. It refuses to decide until [Front.SetReady].
@@ -66,24 +66,24 @@ type Front struct {
 	ready     atomic.Bool
 	running   sync.WaitGroup
 
-	starved    hourlyFilter       // starved has the limits that were logged in this hour because they are charged while in debt.
-	askedFirst labels.Set[series] // askedFirst has the limits that a gateway has asked with 0 hits, which no longer count as starved.
+	starved    hourlyFilter       // starved has the limits that logStarved has warned of in this hour.
+	askedFirst labels.Set[series] // askedFirst has the limits that a gateway has queried with 0 hits. logStarved ignores them.
 }
 
 const (
 	maxConnections   = 16384
-	maxCalls         = 1024      // at once, on one connection
+	maxCalls         = 1024      // concurrent calls on one connection
 	maxHeaders       = 256 << 10 // bytes
 	handshakeTimeout = 10 * time.Second
 
-	// Gateways reconnect after maxAge, so that new nodes behind a balancer get their share.
+	// Gateways reconnect after maxAge, so that new nodes behind a load balancer get traffic, too.
 	maxAge      = 10 * time.Minute
-	maxAgeGrace = time.Hour // for watches of the health
+	maxAgeGrace = time.Hour // long, so that streams which watch the health can continue
 
 	workers    = 64          // goroutines that keep their stacks from call to call; further calls get new ones
 	flowWindow = 1 << 20     // fixed, because gRPC would otherwise measure the connection with a ping after most calls
 	readBuffer = 4 << 10     // bytes that even an idle connection keeps; gRPC's default of 32 KiB would be most of its memory
-	closeGrace = time.Second // for calls that are under way; a watch of the health never ends by itself
+	closeGrace = time.Second // how long Close waits for running calls; a stream that watches the health never ends by itself
 )
 
 // New returns a front that does not serve yet. The caller must close it.
@@ -130,7 +130,7 @@ func (f *Front) warnOfEviction(c net.Conn) {
 		"connections", f.config.MaxConnections, "peer", c.RemoteAddr().String())
 }
 
-// setHealth sets the health of the server, of the service, and of its name in envoyproxy/ratelimit.
+// setHealth sets the health of the whole server, of the service, and of the name "ratelimit", which envoyproxy/ratelimit uses.
 func (f *Front) setHealth(status healthpb.HealthCheckResponse_ServingStatus) {
 	for _, service := range []string{"", rls.RateLimitService_ServiceDesc.ServiceName, "ratelimit"} {
 		f.health.SetServingStatus(service, status)
@@ -158,13 +158,13 @@ func (f *Front) SetReady() {
 // Drain makes health checks fail. The front still decides.
 func (f *Front) Drain() { f.health.Shutdown() }
 
-// Close asks gateways to go elsewhere, answers the calls that are under way, and closes all connections.
-// It waits for these calls for a second at most, or until the context ends.
+// Close asks gateways to connect elsewhere, answers the running calls, and closes all connections. It waits for those calls for
+// at most a second, or until the context ends.
 func (f *Front) Close(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, closeGrace)
 	f.running.Go(func() {
 		<-ctx.Done()
-		f.conns.Close() // Stop would wait for those that are silent in their handshake
+		f.conns.Close() // Stop would wait for connections that are silent during their handshake.
 		f.server.Stop()
 	})
 	f.server.GracefulStop()

@@ -15,14 +15,14 @@ import (
 	"weir/policy"
 )
 
-// Rules can ask for values of descriptors in labels. Clients choose these values, so there are bounds.
-// Beyond them, hits count under the label of the rule.
+// A rule can put the values of descriptors into its metrics' labels. Clients choose these values, so the labels need bounds.
+// Beyond the bounds, hits count under the plain label of the rule.
 const (
-	maxDetailed = 10_000 // labels with values of clients
-	maxLabel    = 256    // bytes
+	maxDetailed = 10_000 // number of labels that contain values from clients
+	maxLabel    = 256    // bytes of one label
 )
 
-// ownLimit is the label of descriptors that bring their limit along.
+// ownLimit is the label of descriptors that carry their own limit.
 const ownLimit = "(override)"
 
 // metrics counts calls and hits. It is a prometheus.Collector.
@@ -31,9 +31,10 @@ type metrics struct {
 	calls, hits, near, unmatched *prometheus.CounterVec
 
 	rules    labels.Set[series]
-	detailed labels.Set[series] // with values from clients
+	detailed labels.Set[series] // detailed has the labels that contain values from clients.
 }
 
+// series identifies a limit in metrics and in the log.
 type series struct{ domain, descriptor string }
 
 func newMetrics(l *limiter.Limiter) *metrics {
@@ -77,7 +78,7 @@ func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
-// outcomeOf returns the word of envoyproxy/ratelimit for a result.
+// outcomeOf returns the label of a result, in the words of envoyproxy/ratelimit.
 func outcomeOf(allowed, isShadow bool) string {
 	switch {
 	case allowed:

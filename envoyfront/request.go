@@ -74,10 +74,10 @@ func readDescriptors(request *rls.RateLimitRequest) ([]policy.Descriptor, error)
 	return descriptors, nil
 }
 
-// readHits returns what to do with a descriptor.
+// readHits returns the action and the number of hits for a descriptor. ofRequest is the hits_addend of the whole request.
 //
-// The protocol does not say whether hits are asked for or already used. Gateways that count tokens give
-// a descriptor its own number: 0 before the response, and the real cost afterwards. Both are charges.
+// The protocol does not say whether hits are requested or already used. Gateways that count tokens set the hits in the descriptor
+// itself: 0 before the response, and the real cost afterwards. readHits treats both as charges.
 func readHits(d *common.RateLimitDescriptor, ofRequest uint32) (action leaky.Action, hits int64) {
 	hits = int64(max(ofRequest, 1))
 	if d.HitsAddend != nil {

@@ -16,10 +16,7 @@ import (
 	"weir/policy"
 )
 
-// After a refused charge, duration_until_reset is the wait until as many hits fit, or one hit if they exceed the limit.
-// A ban, and a take above the limit, report one window.
-
-// respond returns the response with a decision.
+// respond converts a decision into the protocol's response.
 func (f *Front) respond(request *rls.RateLimitRequest, d *limiter.DescriptorDecision) (*rls.RateLimitResponse, error) {
 	response := &rls.RateLimitResponse{OverallCode: codeOf(d.Allowed), Statuses: make([]*rls.RateLimitResponse_DescriptorStatus, len(d.Results))}
 	for i := range d.Results {
@@ -46,10 +43,14 @@ func codeOf(allowed bool) rls.RateLimitResponse_Code {
 	return rls.RateLimitResponse_OVER_LIMIT
 }
 
+// statusOf returns the status of one descriptor.
+//
+// After a refused charge, duration_until_reset is the wait until as many hits fit, or until one hit fits if they exceed the
+// limit. A ban, and a take above the limit, report one window.
 func statusOf(r *limiter.DescriptorResult) *rls.RateLimitResponse_DescriptorStatus {
 	s := &rls.RateLimitResponse_DescriptorStatus{Code: codeOf(!r.Over())}
 	if !r.Counts() {
-		if r.Rule != nil { // unlimited
+		if r.Rule != nil { // The rule is unlimited.
 			s.LimitRemaining = math.MaxUint32
 		}
 		return s
@@ -71,7 +72,7 @@ func needsMetadata(r limiter.DescriptorResult) bool {
 	return r.Rule != nil && (r.Rule.Quota || r.Rule.Metadata != nil)
 }
 
-// metadataOf returns the dynamic metadata of a response, with the names of envoyproxy/ratelimit.
+// metadataOf returns the dynamic metadata of a response, with the field names of envoyproxy/ratelimit.
 func metadataOf(request *rls.RateLimitRequest, results []limiter.DescriptorResult) map[string]any {
 	var descriptors, exhausted []any
 	var passed map[string]any
@@ -112,8 +113,8 @@ func describe(d *common.RateLimitDescriptor) map[string]any {
 	return description
 }
 
-// merge returns a new object with the members of both. If both have a member, the first one wins, unless
-// both values are objects, which it merges, too.
+// merge returns a new object with the fields of both. If both have a field, the first object's value wins, unless both values are
+// objects, which merge then merges, too.
 func merge(first, second map[string]any) map[string]any {
 	merged := make(map[string]any)
 	maps.Copy(merged, second)

@@ -9,8 +9,11 @@ import (
 	"weir/policy"
 )
 
-// logStarved warns of a limit that is charged again while it is in debt. It keeps quiet about one that is ever asked
-// with 0 hits: that gateway stops at the refusal, and sends hits only for responses that were already under way.
+// logStarved warns of a limit that is charged again while it is in debt. It ignores a limit that was ever queried with 0 hits:
+// such a gateway stops at the refusal, and sends hits only for responses that were already under way.
+//
+// A charge counts even if it is refused. If a gateway charges before each request, refused requests keep the bucket in debt, and
+// it never admits anything again.
 func (f *Front) logStarved(domain string, descriptors []policy.Descriptor, results []limiter.DescriptorResult) {
 	for i := range results {
 		d, r := &descriptors[i], &results[i]
@@ -32,7 +35,8 @@ func (f *Front) logStarved(domain string, descriptors []policy.Descriptor, resul
 	}
 }
 
-// deepensDebt reports whether a refused charge has found its bucket in debt. Hits above the limit never fit anyway.
+// deepensDebt reports whether a refused charge has found its bucket already in debt. It is false for more hits than the limit,
+// which never fit anyway.
 func deepensDebt(r *limiter.DescriptorResult) bool {
 	rule, hits := r.Check.Rule, r.Check.Cost
 	if !r.Over() || !rule.Traits().Drains || hits > rule.Limit() {

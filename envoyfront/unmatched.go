@@ -9,7 +9,7 @@ import (
 	"weir/policy"
 )
 
-// logUnmatched names the domain and keys of descriptors without a limit. Their values are private.
+// logUnmatched logs the domain and the keys of descriptors that have no limit. It leaves out their values, which are private.
 func (f *Front) logUnmatched(domain string, descriptors []policy.Descriptor, results []limiter.DescriptorResult) {
 	if _, known := f.config.Limiter.Policy().Domain(domain); !known {
 		f.config.Log.Warn("a gateway names an unknown domain, so no limit applies; GET /rlconfig lists the rules", "domain", shorten(domain))
@@ -23,13 +23,14 @@ func (f *Front) logUnmatched(domain string, descriptors []policy.Descriptor, res
 		for _, e := range descriptors[i].Entries {
 			keys = append(keys, e.Key)
 		}
-		if s := (series{domain, shorten(strings.Join(keys, ","))}); f.unmatched.isNew(s) { // no warning, because it is often intended
+		// This is no warning, because a descriptor without a limit is often intended.
+		if s := (series{domain, shorten(strings.Join(keys, ","))}); f.unmatched.isNew(s) {
 			f.config.Log.Info("a descriptor has no limit: no rule matches, or another replaces it", "domain", domain, "keys", s.descriptor)
 		}
 	}
 }
 
-// shorten cuts a client's text for the log.
+// shorten truncates a client's text for the log.
 func shorten(text string) string {
 	if len(text) > maxLabel {
 		return strings.ToValidUTF8(text[:maxLabel], "") + "…"
@@ -37,16 +38,16 @@ func shorten(text string) string {
 	return text
 }
 
-const maxUnmatched = 100 // lines an hour
+const maxUnmatched = 100 // log lines an hour
 
-// hourlyFilter has the descriptors that were logged in this hour.
+// hourlyFilter lets each series be logged once an hour, and at most maxUnmatched of them. The zero value is ready.
 type hourlyFilter struct {
 	mu    sync.Mutex
 	since time.Time // since is when the hour of seen began. mu protects both.
 	seen  map[series]bool
 }
 
-// isNew adds s, and reports whether to log it.
+// isNew reports whether s should be logged now, and if so remembers it for the rest of the hour.
 func (l *hourlyFilter) isNew(s series) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

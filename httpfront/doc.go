@@ -2,6 +2,6 @@
 //
 // Other programs may not rely on this package: any release may change it.
 //
-// Package server reads a request, finds its endpoint and calls the handler. The handler
-// has the request decided, and writes the answer, with headers and body.
+// Package server reads a request, finds its endpoint and calls the handler. The handlers in this package pass the request to the
+// limiter, and build the answer's headers and body. Package admin has the handlers for operators.
 package httpfront

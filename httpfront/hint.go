@@ -9,7 +9,10 @@ import (
 	"weir/limiter"
 )
 
-// hints has the headers that tell a client which node would have saved a hop.
+// hints caches these headers.
+//
+// A client saves a hop between nodes if it sends a call to the node that owns the request's bucket. A hint is a header that names
+// that node.
 type hints struct {
 	mu       sync.Mutex
 	byOwners map[owners][]server.Header // byOwners caches the headers, and is emptied at maxHints. mu protects it.
@@ -17,13 +20,15 @@ type hints struct {
 
 // owners are the nodes that a hint names. Either may be empty.
 type owners struct {
-	first  string // first owns the request's first bucket. It is empty if that is this node, but the primary always names itself.
-	shared string // shared owns a bucket that callers share.
+	// first owns the request's first bucket. It is empty if this node is the owner, except that the primary always names itself.
+	first  string
+	shared string // shared owns a bucket in which several callers count.
 }
 
-const maxHints = 4096 // pairs of fifty members, which come and go
+// maxHints bounds the cache, because members come and go. It suffices for all pairs of fifty members.
+const maxHints = 4096
 
-// hint returns the headers for a call with a single request.
+// hint returns the headers that name the owners of a request's buckets. It returns nil unless the call has exactly one request.
 func (f *Front) hint(items []limiter.Item) []server.Header {
 	if len(items) != 1 {
 		return nil
@@ -36,7 +41,7 @@ func (f *Front) hint(items []limiter.Item) []server.Header {
 		o.first = ""
 	}
 	if o.shared == self && len(f.config.Cluster.View().Members()) == 1 {
-		o.shared = "" // there is no other node to ask
+		o.shared = "" // There is no other node to ask.
 	}
 	if o == (owners{}) {
 		return nil

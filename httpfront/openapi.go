@@ -12,7 +12,7 @@ import (
 	"weir/policy"
 )
 
-// openAPI describes the API of both listeners. The file is YAML for people; tools get JSON.
+// openAPI describes the API of both listeners. The file is YAML, so that people can edit it. Tools get it as JSON.
 //
 //go:embed openapi.yaml
 var openAPI []byte
@@ -20,7 +20,8 @@ var openAPI []byte
 //go:embed openapi-custom.yaml
 var openAPIPatch []byte
 
-// The documents of GET /openapi.json, which most nodes never need.
+// exactAPI and customAPI return the two documents of GET /openapi.json: for the default responses, and for a policy that changes
+// their types. They are converted on demand, because most nodes never need them.
 var (
 	exactAPI  = sync.OnceValues(func() ([]byte, error) { return yamljson.Convert(openAPI) })
 	customAPI = sync.OnceValues(func() ([]byte, error) { return yamljson.Merge(openAPI, openAPIPatch) })

@@ -9,8 +9,8 @@ import (
 	"weir/policy"
 )
 
-// overloaded returns the problem for a call or a take that spends nothing because the node is overloaded. Clients of all
-// releases know that by the detail.
+// overloaded returns the problem for a call or a take that has spent nothing because the node is overloaded. Clients of all
+// releases recognize that case by the detail, so its text must not change.
 func overloaded() *server.Problem {
 	return &server.Problem{Status: http.StatusServiceUnavailable, Detail: "too many connections"}
 }
@@ -19,8 +19,8 @@ func turnAway(*server.Request) server.Answer { return overloaded().Answer() }
 
 func turnProxyAway(r *server.Request) server.Answer { return askAnotherNode(r, overloaded()) }
 
-// drop counts a take whose caller has left, and returns its problem. That caller has asked another node, or has failed
-// open or closed.
+// drop counts a take whose client has stopped waiting, and returns its problem. That client has asked another node, or has failed
+// open or closed, so the take must not spend anything.
 func (f *Front) drop() *server.Problem {
 	f.config.Queue.Dropped.Add(1)
 	return overloaded()
@@ -41,8 +41,9 @@ func isValidTake(item *limiter.Item) bool {
 
 func isTake(action string) bool { return action == "" || action == policy.Take.String() }
 
-// ping serves POST /v1/ping. It tells a client whose call is late for which part of its timeout it should keep waiting.
-// One address can stand for several nodes, so the answer must hold whichever of them has that call.
+// ping serves POST /v1/ping, which a client sends when one of its calls is late. The answer is the fraction of its timeout for
+// which the client should keep waiting. One address can stand for several nodes, so the answer must be right for whichever node
+// has the late call.
 func (f *Front) ping(r *server.Request) server.Answer {
 	if _, p := f.namespaceOf(r); p != nil {
 		return p.Answer()
@@ -50,11 +51,11 @@ func (f *Front) ping(r *server.Request) server.Answer {
 	heard, quick := f.config.Cluster.HearsAll()
 	busy := f.config.Queue.Overloaded(timing.BusyFor)
 	healthy := heard && quick
-	patience := "0" // the call may be at a node that hangs
+	patience := "0" // The call may be at a node that hangs.
 	switch {
-	case busy && heard: // the call is in a queue
+	case busy && heard: // The call is probably in a queue.
 		patience = "1"
-	case busy || healthy: // its connection may be dead, so leave time for another try
+	case busy || healthy: // The call's connection may be dead, so leave time for another try.
 		patience = "0.75"
 	}
 	return f.announce(server.JSON([]byte(`{"patience":` + patience + "}\n")))

@@ -3,10 +3,9 @@
 //
 // Other programs may not rely on this package: any release may change it.
 //
-// Each node records its own decisions and regularly fetches those of the others, so the
-// history of a node outlives it. The package has no network. Its user carries the messages:
-// the [Tracker.Request] of one node, the [Tracker.Reply] of another, which the first one
-// passes to [Tracker.Merge].
+// Each node counts its own decisions and regularly fetches the steps of the other nodes, so a node's history outlives the node.
+// The package does no networking. Its user sends the [Tracker.Request] of one node to another, and passes that node's
+// [Tracker.Reply] to [Tracker.Merge].
 package activity
 
 import (
@@ -20,29 +19,29 @@ import (
 // Step is the length of a step. Steps begin at the same time on all nodes.
 const Step = 5 * time.Second
 
-// Steps is the length of the history.
+// Steps is the number of steps in the history.
 const Steps = 120
 
 // stepOf returns the number of the step that contains t.
 func stepOf(t time.Time) int64 { return t.UnixNano() / int64(Step) }
 
-// Config configures a recorder.
+// Config configures a Tracker.
 type Config struct {
-	Name    string                     // Name is the name of the node.
-	Now     func() time.Time           // Now is the wall clock.
-	Refused func() map[string]uint64   // Refused returns the refusals by bucket since the start of the node.
-	Shadow  func() map[string]uint64   // Shadow is like Refused for the refusals that shadow mode has left out. It may be nil.
+	Name    string                   // Name is the name of the node.
+	Now     func() time.Time         // Now is the wall clock.
+	Refused func() map[string]uint64 // Refused returns the refusals by bucket since the start of the node.
+	// Shadow is like Refused for the requests that buckets in shadow mode would have refused. It may be nil.
+	Shadow  func() map[string]uint64
 	Dropped func() uint64              // Dropped returns the takes dropped since the start of the node. It may be nil.
 	Account func(caller uint64) string // Account returns the account of a caller that was just refused, or "". It may be nil.
 
-	// Rejected returns the invalid requests since the start of the node, and Decided the decisions by bucket.
-	// Both may be nil together.
+	// Rejected returns the invalid requests since the start of the node, and Decided returns the decisions by bucket. Either both
+	// are nil, or neither is.
 	Rejected func() []Rejection
 	Decided  func() map[string]uint64
 }
 
-// Tracker holds the history of its own node, and copies of the others. It is safe for
-// concurrent use.
+// Tracker holds the history of its own node, and copies of the other nodes' histories. It is safe for concurrent use.
 type Tracker struct {
 	Calls Durations // Calls has the durations of all calls for decisions since the start.
 
@@ -55,34 +54,38 @@ type Tracker struct {
 	sampled       atomic.Uint64 // sampled counts the requests in sample.
 	sample        sample
 	callers       topCounter // callers counts the refusals since the last update by caller.
-	keys          topCounter // keys counts them by the params of the bucket's key.
+	keys          topCounter // keys counts the same refusals by the params of the bucket's key.
 	unlisted      topCounter // unlisted counts the requests since the last update for routes that the policy does not list.
 	seed          maphash.Seed
 
-	// shadowCallers and shadowKeys are like callers and keys, for the refusals that shadow mode has left out. skipped counts the requests
-	// that lacked a field for a bucket in shadow mode.
+	// shadowCallers and shadowKeys are like callers and keys, for the requests that buckets in shadow mode would have refused.
+	// skipped counts the requests that lacked a field for such a bucket.
 	shadowCallers, shadowKeys, skipped topCounter
 
-	// mu protects all fields below. Some keep a total of the last update, which Update subtracts to get the growth in a step.
+	// mu protects all fields below. Those whose names begin with last keep a total as of the last update, which Update subtracts
+	// to get the growth in a step.
 	mu                  sync.Mutex
 	lastCalls           [len(bounds) + 1]uint64 // lastCalls has the counts of Calls at the last update.
 	lastRefusedByBucket map[string]uint64       // lastRefusedByBucket has the result of Config.Refused at the last update.
 	lastShadowByBucket  map[string]uint64       // lastShadowByBucket has the result of Config.Shadow at the last update.
 	lastDropped         uint64                  // lastDropped is the result of Config.Dropped at the last update.
 	current             int64                   // current is the number of the step of the last update.
-	// since is the first step for which this node has the histories of all nodes. After a start, their replies lower it.
+	// since is the first step for which this node has the histories of all nodes. After a start, backfills from other nodes lower
+	// it.
 	since int64
 	own   history
 	peers map[string]*peer // peers has the copies of the other nodes' histories, by name.
 
 	lastAllowed, lastRefused uint64 // lastAllowed and lastRefused are allowed and refused at the last update.
 
-	lastRejected, lastServed map[string]uint64 // lastRejected and served have the totals of Config.Rejected and Config.Decided at the last update.
-	// watched has the buckets for which some node has rejected requests. Steps always keep their decisions.
+	// lastRejected and lastServed have the totals of Config.Rejected and Config.Decided at the last update.
+	lastRejected, lastServed map[string]uint64
+	// watched has the buckets for which some node has rejected requests. Each step keeps the number of their decisions, even if
+	// they are not among the busiest.
 	watched map[string]bool
 }
 
-// New returns a recorder with an empty history.
+// New returns a Tracker with an empty history.
 func New(config Config) *Tracker {
 	now := stepOf(config.Now())
 	return &Tracker{
@@ -120,9 +123,8 @@ func (r *Tracker) ObserveParams(params string) {
 // ObserveUnlisted counts a request for a route that the policy does not list.
 func (r *Tracker) ObserveUnlisted(route []byte) { r.unlisted.add(maphash.Bytes(r.seed, route), route) }
 
-// Update moves the counts since the last update to the history. They belong to the step
-// of the last update, because an update follows soon after each step begins. If the
-// process was paused in between, it decided nothing either.
+// Update moves the counts since the last update to the history. It adds them to the step of the last update, because an update
+// follows soon after each step begins. A longer gap means that the process was paused, and then it has decided nothing either.
 func (r *Tracker) Update() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -159,7 +161,7 @@ func (r *Tracker) Update() {
 	if step := stepOf(r.config.Now()); step != r.current {
 		s.trim()
 		r.current = step
-		r.since = min(r.since, step) // the clock may have been set back
+		r.since = min(r.since, step) // The clock may have been set back.
 		maps.DeleteFunc(r.peers, func(_ string, p *peer) bool { return p.until < step-Steps })
 		for _, h := range r.histories() {
 			h.eraseBefore(step - Steps)

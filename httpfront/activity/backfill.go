@@ -2,22 +2,23 @@ package activity
 
 import "encoding/json/v2"
 
-// A node that has just started lacks its own earlier steps, and those of nodes that are gone. The others send it their
-// copies, the latest first. Until it has ten minutes, its lists say where they begin.
+// A node that has just started lacks its own earlier steps, and those of nodes that are gone. So the other nodes send it their
+// copies, the latest first. Until the node has all ten minutes, its lists state where they begin.
 
-// sinceKey is the entry of a request that has [Tracker].since. No node has this name.
+// sinceKey is the key under which a request carries [Tracker].since. It cannot collide, because no node has an empty name.
 const sinceKey = ""
 
-// backfill has the steps of all nodes from a number on, up to those that the asking node has.
+// backfill has the steps of all nodes, from the step From up to the first step that the requesting node has.
 type backfill struct {
 	From  int64             `json:"from"`
-	Steps map[string][]step `json:"steps"` // by node, without empty ones
+	Steps map[string][]step `json:"steps"` // Steps has the steps that are not empty, by node.
 }
 
-// first returns the first step of the lists.
+// first returns the number of the first step that the lists cover.
 func (r *Tracker) first() int64 { return max(r.since, r.current-Steps) }
 
-// stepsBefore returns the latest steps before a number that fill about half a reply, or nil if this node has none.
+// stepsBefore returns the latest steps before the given one, as many as fill about half a reply. It returns nil if this node has
+// none.
 func (r *Tracker) stepsBefore(number int64) *backfill {
 	if number <= r.first() {
 		return nil
@@ -26,7 +27,7 @@ func (r *Tracker) stepsBefore(number int64) *backfill {
 	size := 0
 	add := func(name string, h *history) {
 		if s := h.at(e.From); !s.isEmpty() {
-			text, _ := json.Marshal(s) // if it fails, so does the reply
+			text, _ := json.Marshal(s) // If this fails, encoding the reply fails too.
 			size += len(text)
 			e.Steps[name] = append(e.Steps[name], *s)
 		}

@@ -11,32 +11,35 @@ import (
 	"weir/policy"
 )
 
-// sampleEvery is the number of requests for which a sampled one stands.
+// sampleEvery is the sampling rate: the sample has one of so many requests.
 const sampleEvery = 64
 
-// minSamples returns how often a listed sender must be in a sample of so many requests. A larger sample can come from more
-// quiet senders, and chance then picks one of them more often. The bound is twice the sample's binary logarithm: 4 of 7
-// sampled requests, 18 of 1,000, and 38 of a million.
+// minSamples returns how often a sender must appear in a sample of the given size to be listed. The bound is twice the binary
+// logarithm of that size: 4 of 7 sampled requests, 18 of 1,000, and 38 of a million.
+//
+// A quiet sender can appear in the sample several times by chance, and the larger the sample, the more often.
 func minSamples(samples uint64) uint64 { return 2 * uint64(max(2, bits.Len64(samples)-1)) }
 
-// Busiest lists who makes the most requests for routes, whether they are refused or not. Its numbers are estimates.
+// Busiest lists the callers and networks with the most requests for routes, whether refused or not. Its numbers are extrapolated
+// from a sample.
 type Busiest struct {
-	Sample   int      `json:"sample"`   // nodes look at one in so many requests
-	Requests uint64   `json:"requests"` // of all callers
+	Sample   int      `json:"sample"`   // Sample is the sampling rate: one of so many requests.
+	Requests uint64   `json:"requests"` // Requests is the total of all callers.
 	Callers  []Sender `json:"callers"`
 	Networks []Sender `json:"networks"`
-	Missing  []string `json:"missing"` // members whose requests may be missing
+	Missing  []string `json:"missing"` // Missing names the members whose requests may be missing.
 
-	// Unexamined estimates the decisions that the sample leaves out, such as checks. It is 0 if they are too few to tell.
+	// Unexamined is the approximate number of decisions that the sample does not cover, such as checks. It is 0 if that number is
+	// within the sampling error.
 	Unexamined uint64 `json:"unexamined,omitzero"`
 }
 
 // Sender has the requests of a caller or a network.
 type Sender struct {
 	Hash      string `json:"caller_hash,omitzero"`
-	IP        string `json:"ip,omitzero"` // the network, or an address of a caller without an account
+	IP        string `json:"ip,omitzero"` // IP is the network, or an address of a caller without an account.
 	Requests  uint64 `json:"requests"`
-	Anonymous uint64 `json:"without_account,omitzero"` // of a network's requests
+	Anonymous uint64 `json:"without_account,omitzero"` // Anonymous is the part of a network's requests that had no account.
 }
 
 // sample counts the sampled requests since the last update.
@@ -45,15 +48,17 @@ type sample struct {
 	networks, anonymous topCounter // networks counts all requests by network, and anonymous those without an account.
 }
 
-// ObserveCaller counts a request for a route. It ignores the caller 0, and keeps the account only with showAccount.
+// ObserveCaller counts a request for a route, if the request is sampled. It ignores the caller 0, and keeps the account only if
+// showAccount is true.
 func (r *Tracker) ObserveCaller(caller uint64, from *policy.Caller, showAccount bool) {
 	if isSampled(r.requestNumber.Add(1)-1) && caller != 0 {
 		r.addSample(caller, from, showAccount)
 	}
 }
 
-// isSampled reports whether the sample has the request with a number. It has one of each block of sampleEvery requests.
-// The place in the block follows no linear pattern, or the sample would favour some of the callers that take turns.
+// isSampled reports whether the request with the given number belongs to the sample, which has one request from each block of
+// sampleEvery. The position within the block follows no linear pattern. Otherwise the sample would favour some of the callers
+// that alternate regularly.
 func isSampled(number uint64) bool {
 	const golden = 0x9e3779b97f4a7c15
 	block := number/sampleEvery + 1
@@ -104,8 +109,8 @@ func (m *sample) drain(s *step) {
 	})
 }
 
-// AddBusiest adds the 20 busiest callers and networks of all nodes to t. Of the given other members, those of earlier
-// releases count as missing.
+// AddBusiest adds the 20 busiest callers and networks of all nodes to t. others names the other members. A member of which the
+// Tracker has no history is listed as missing.
 func (r *Tracker) AddBusiest(t *Top, others []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -119,7 +124,7 @@ func (r *Tracker) AddBusiest(t *Top, others []string) {
 		networks.addAll(s.Networks)
 		anonymous.addAll(s.Anonymous)
 	}
-	// A node's estimate of its requests is off by less than a block at each end of the history.
+	// A node's extrapolated number of requests is off by less than one block at each end of the history.
 	if tolerance := uint64(2 * sampleEvery * len(r.histories())); decided > b.Requests+tolerance {
 		b.Unexamined = decided - b.Requests
 	}

@@ -13,7 +13,7 @@ type step struct {
 	Degraded uint64   `json:"degraded,omitzero"`
 	Calls    []uint64 `json:"calls,omitempty"`    // Calls counts the calls by duration, as [Durations] does.
 	Buckets  counts   `json:"buckets,omitempty"`  // Buckets counts the refusals by bucket.
-	Shadow   counts   `json:"shadow,omitempty"`   // Shadow counts the refusals that shadow mode has left out, by bucket.
+	Shadow   counts   `json:"shadow,omitempty"`   // Shadow counts the requests that each bucket in shadow mode would have refused.
 	Callers  counts   `json:"callers,omitempty"`  // Callers counts the refusals by the caller's hash.
 	Keys     counts   `json:"keys,omitempty"`     // Keys counts the refusals by params.
 	Unlisted counts   `json:"unlisted,omitempty"` // Unlisted counts the requests by route, for routes that the policy does not list.
@@ -24,12 +24,12 @@ type step struct {
 	Skipped counts `json:"skipped,omitempty"`
 
 	Rejected counts `json:"rejected,omitempty"` // Rejected counts invalid requests, by the missing field and the bucket.
-	// Served counts the decisions of the busiest buckets, and of those that have ever rejected requests.
+	// Served counts the decisions of the busiest buckets, and of each bucket that has ever rejected requests.
 	Served counts `json:"served,omitempty"`
 
 	Dropped uint64 `json:"dropped,omitzero"` // Dropped counts the takes that were dropped because their callers had left.
 
-	// The following fields count requests, as estimated from the sample.
+	// The following fields count requests, extrapolated from the sample.
 	Sampled   uint64 `json:"sampled,omitzero"`
 	Busy      counts `json:"busy,omitempty"` // Busy counts by the caller's hash.
 	Networks  counts `json:"networks,omitempty"`
@@ -42,7 +42,7 @@ type step struct {
 // perStep is the number of buckets, and of callers, that a finished step keeps.
 const perStep = 32
 
-// trim removes all but the buckets and callers with the most refusals.
+// trim keeps only the perStep largest entries of each list, and the identities that belong to them.
 func (s *step) trim() {
 	s.Buckets = s.Buckets.top(perStep)
 	s.Shadow = s.Shadow.top(perStep)
@@ -87,11 +87,12 @@ func (s *step) add(other *step) {
 // maxAhead is the number of steps by which the clock of another node may be ahead.
 const maxAhead = 12
 
-// history is a ring buffer of the steps of one node. It has room for the current step, and
-// for those of a node whose clock is ahead.
+// history is a ring buffer of the steps of one node. Besides the finished steps, it holds the current one, and the future steps
+// of a node whose clock is ahead.
 type history [Steps + 1 + maxAhead]step
 
-// at returns the step with that number, which is empty if it was not recorded.
+// at returns the step with the given number. If the buffer has another step in its position, at first replaces that with an empty
+// one.
 func (h *history) at(number int64) *step {
 	slot := &h[number%int64(len(h))]
 	if slot.Number != number {
@@ -100,7 +101,7 @@ func (h *history) at(number int64) *step {
 	return slot
 }
 
-// eraseBefore erases the earlier steps, because they contain private data.
+// eraseBefore erases the steps before the given one, because they contain private data.
 func (h *history) eraseBefore(number int64) {
 	for i := range h {
 		if h[i].Number < number {
@@ -109,7 +110,7 @@ func (h *history) eraseBefore(number int64) {
 	}
 }
 
-// counts maps names to refusals or requests.
+// counts maps a bucket, caller, route or the like to a number of refusals or requests.
 type counts map[string]uint64
 
 func (c *counts) add(name string, n uint64) {
@@ -122,10 +123,10 @@ func (c *counts) add(name string, n uint64) {
 	(*c)[name] += n
 }
 
-// addGrowth adds by how much some totals have grown, and returns the new ones.
+// addGrowth adds the growth of each total since before. It returns totals, which the caller keeps as the next before.
 func (c *counts) addGrowth(before, totals map[string]uint64) map[string]uint64 {
 	for name, n := range totals {
-		if n >= before[name] { // otherwise the counter was reset
+		if n >= before[name] { // Otherwise the counter was reset, and all of n is growth.
 			n -= before[name]
 		}
 		c.add(name, n)
@@ -139,11 +140,11 @@ func (c *counts) addAll(other counts) {
 	}
 }
 
-// ranked returns the n names with the most refusals in falling order.
+// ranked returns the n keys with the highest counts, in descending order.
 func (c counts) ranked(n int) []string {
 	order := func(a, b string) int { return cmp.Or(cmp.Compare(c[b], c[a]), cmp.Compare(a, b)) }
 	names := make([]string, 0, n+1)
-	for name := range c { // sorting them all would take long: there may be very many
+	for name := range c { // There may be very many keys, so sorting them all would be slow.
 		if len(names) == n && order(names[n-1], name) < 0 {
 			continue
 		}
@@ -154,7 +155,7 @@ func (c counts) ranked(n int) []string {
 	return names
 }
 
-// top returns the n entries with the most refusals.
+// top returns the n entries with the highest counts.
 func (c counts) top(n int) counts {
 	if len(c) <= n {
 		return c

@@ -20,7 +20,7 @@ func (n *identities) set(hash, name string) {
 	(*n)[hash] = name
 }
 
-// of returns the names of the callers in the lists.
+// of returns the identities of only the callers that appear in the lists.
 func (n identities) of(lists ...counts) (kept identities) {
 	for _, list := range lists {
 		for hash := range list {
@@ -30,7 +30,7 @@ func (n identities) of(lists ...counts) (kept identities) {
 	return kept
 }
 
-// drainRefused moves refused callers to a list of a step, and notes their accounts.
+// drainRefused moves the counts of refused callers to one list of a step, and adds their accounts to the step.
 func (r *Tracker) drainRefused(from *topCounter, s *step, list *counts) {
 	from.drain(func(caller uint64, _ []byte, n uint64) {
 		hash := hashText(caller)
@@ -41,7 +41,7 @@ func (r *Tracker) drainRefused(from *topCounter, s *step, list *counts) {
 	})
 }
 
-// Account returns the account of a caller, if any node has recorded it.
+// Account returns the account of a caller, or "" if no node's history has it.
 func (r *Tracker) Account(caller uint64) string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -49,7 +49,7 @@ func (r *Tracker) Account(caller uint64) string {
 	return account
 }
 
-// identityOf returns the account or an address of a caller, or neither. The caller holds r.mu.
+// identityOf returns the account or an address of a caller. Both are empty if no step has them. The caller must hold r.mu.
 func (r *Tracker) identityOf(hash string) (account, address string) {
 	for s := range r.steps {
 		if s.Accounts[hash] != "" || s.Addresses[hash] != "" {
@@ -59,7 +59,7 @@ func (r *Tracker) identityOf(hash string) (account, address string) {
 	return "", ""
 }
 
-// listAccounts names the refused callers. The caller holds r.mu.
+// listAccounts adds the accounts of the refused callers in t to t.Accounts. The caller must hold r.mu.
 func (r *Tracker) listAccounts(t *Top) {
 	for _, c := range slices.Concat(t.Callers, t.ShadowCallers) {
 		account, _ := r.identityOf(c.Hash)

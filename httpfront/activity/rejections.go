@@ -2,22 +2,22 @@ package activity
 
 import "strings"
 
-// A healthy API has invalid requests, too, such as those of visitors without an API key. So a bucket counts as broken only
-// if nearly all of its requests lack a value. The alert WeirRejectsRequests has the same bounds.
+// A healthy API has invalid requests, too, for example from visitors without an API key. So a bucket counts as broken only if
+// nearly all of its requests lack a value. The alert WeirRejectsRequests has the same bounds.
 const (
-	leastRejected     = 6 // in a minute
+	leastRejected     = 6 // rejected requests in a minute
 	rejectedPerServed = 9
 )
 
 // Rejection has the requests that were invalid because they lacked a value for a bucket.
 type Rejection struct {
 	Bucket   string `json:"bucket"`
-	Needs    string `json:"needs"` // the field that they lack
+	Needs    string `json:"needs"` // Needs is the field that the requests lack.
 	Requests uint64 `json:"requests"`
 }
 
-// updateRejections adds the growth of the node's totals to a step. There may be thousands of buckets, so it keeps the
-// decisions only of the busiest, and of those that some node has rejected requests for. The caller holds r.mu.
+// updateRejections adds the node's new rejections and decisions to a step. There may be thousands of buckets, so it keeps the
+// decisions only for the busiest buckets, and for those in r.watched. The caller must hold r.mu.
 func (r *Tracker) updateRejections(s *step) {
 	if r.config.Rejected == nil {
 		return
@@ -38,7 +38,7 @@ func (r *Tracker) updateRejections(s *step) {
 	}
 }
 
-// watch notes the buckets of rejections. The caller holds r.mu.
+// watch adds the buckets of the rejections to r.watched. The caller must hold r.mu.
 func (r *Tracker) watch(rejected counts) {
 	for name := range rejected {
 		_, bucket, _ := strings.Cut(name, " ")
@@ -46,8 +46,8 @@ func (r *Tracker) watch(rejected counts) {
 	}
 }
 
-// Broken returns the rejections of the last minute, on all nodes, of the buckets that have rejected nearly all of their
-// requests. Call Update first.
+// Broken returns the last minute's rejections on all nodes, for each bucket that has rejected nearly all of its requests. Call
+// Update first.
 func (r *Tracker) Broken() []Rejection {
 	r.mu.Lock()
 	defer r.mu.Unlock()

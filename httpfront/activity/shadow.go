@@ -5,14 +5,16 @@ import (
 	"strings"
 )
 
-// Skip has the requests that a bucket in shadow mode has skipped. They would fail if it were enforced.
+// Skip counts the requests that a bucket in shadow mode has skipped because they lacked a field. They would fail if the bucket
+// were enforced.
 type Skip struct {
 	Bucket   string `json:"bucket"`
-	Needs    string `json:"needs"` // the field that they lack
+	Needs    string `json:"needs"` // Needs is the field that the requests lack.
 	Requests uint64 `json:"requests"`
 }
 
-// ObserveShadow counts a refusal that shadow mode has left out. The caller may be 0, and the params empty.
+// ObserveShadow counts a request that a bucket in shadow mode would have refused. The caller may be 0, and the params may be
+// empty.
 func (r *Tracker) ObserveShadow(caller uint64, params string) {
 	if caller != 0 {
 		r.shadowCallers.add(caller, nil)
@@ -28,7 +30,8 @@ func (r *Tracker) ObserveSkip(bucket, needs string) {
 	r.skipped.add(maphash.String(r.seed, name), []byte(name))
 }
 
-// listShadows lists whom buckets in shadow mode would have refused, and what they have skipped. The caller holds r.mu.
+// listShadows adds to t the callers and keys that buckets in shadow mode would have refused, and the requests that they have
+// skipped. The caller must hold r.mu.
 func (r *Tracker) listShadows(t *Top) {
 	var callers, keys, skipped counts
 	for s := range r.steps {

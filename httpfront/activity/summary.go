@@ -8,22 +8,23 @@ import (
 
 // Activity is the history of all nodes together. Its lists begin with the oldest step.
 type Activity struct {
-	Step     int64      `json:"step"` // seconds
-	End      int64      `json:"end"`  // Unix time of the end of the last step
+	Step     int64      `json:"step"` // Step is the length of a step in seconds.
+	End      int64      `json:"end"`  // End is the Unix time at which the last step ends.
 	Allowed  []uint64   `json:"allowed"`
 	Refused  []uint64   `json:"refused"`
-	Degraded []uint64   `json:"degraded"` // allowed or refused
-	P50      []*float64 `json:"p50"`      // median duration of calls in seconds; null without calls
+	Degraded []uint64   `json:"degraded"` // Degraded counts both allowed and refused decisions.
+	P50      []*float64 `json:"p50"`      // P50 is the median duration of calls in seconds, or null without calls.
 	P99      []*float64 `json:"p99"`
 	Minute   Minute     `json:"minute"`
-	Members  []Member   `json:"members"` // nodes that have just answered
-	Missing  []string   `json:"missing"` // nodes that have not
+	Members  []Member   `json:"members"` // Members has the nodes that have just answered.
+	Missing  []string   `json:"missing"` // Missing names the nodes that have not answered.
 
-	Dropped map[string]uint64 `json:"dropped_takes,omitempty"` // by node, over all steps
-	Broken  []Rejection       `json:"broken,omitempty"`        // see [Tracker.Broken]
+	Dropped map[string]uint64 `json:"dropped_takes,omitempty"` // Dropped counts the dropped takes of all steps, by node.
+	Broken  []Rejection       `json:"broken,omitempty"`        // Broken is the result of [Tracker.Broken].
 }
 
-// Minute has the durations of the last minute, like those of a step, and its refusals in shadow mode.
+// Minute has the quantiles of the last minute's calls, in seconds, and the number of requests that shadow mode would have
+// refused.
 type Minute struct {
 	P50    *float64 `json:"p50"`
 	P99    *float64 `json:"p99"`
@@ -33,14 +34,14 @@ type Minute struct {
 // Member is the state of one node.
 type Member struct {
 	Name    string `json:"name"`
-	Decided uint64 `json:"decided"` // decisions in the last minute
+	Decided uint64 `json:"decided"` // Decided counts the decisions of the last minute.
 	State
 }
 
 const minute = int64(time.Minute / Step)
 
-// Activity returns the history of all nodes, including those that are gone. Its members
-// are this node, whose state is given, and the given others. Call Update first.
+// Activity returns the history of all nodes, including those that are gone. Its Members are this node, with the given state, and
+// the nodes named in others. Call Update first.
 func (r *Tracker) Activity(state State, others []string) *Activity {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -104,7 +105,7 @@ func (r *Tracker) droppedTakes() (byNode counts) {
 	return byNode
 }
 
-// shadowed returns how many refusals shadow mode has left out in the minute before a step.
+// shadowed returns how many requests shadow mode would have refused in the minute before the step current.
 func shadowed(histories []*history, current int64) (sum uint64) {
 	for _, h := range histories {
 		for number := current - minute; number < current; number++ {
@@ -126,26 +127,26 @@ func (r *Tracker) decided(h *history) (n uint64) {
 
 // Top lists the callers and buckets with the most refusals.
 type Top struct {
-	Seconds  int64    `json:"seconds"` // length of the history
+	Seconds  int64    `json:"seconds"` // Seconds is the length of the history.
 	Callers  []Caller `json:"callers"`
 	Buckets  []Bucket `json:"buckets"`
-	Shadow   []Bucket `json:"shadow,omitempty"` // what buckets in shadow mode would have refused
+	Shadow   []Bucket `json:"shadow,omitempty"` // Shadow has what buckets in shadow mode would have refused.
 	Keys     []Key    `json:"keys,omitempty"`
 	Unlisted []Route  `json:"unlisted,omitempty"`
 
-	Since time.Time `json:"since,omitzero"` // where the lists begin, if no node remembers all Seconds
+	Since time.Time `json:"since,omitzero"` // Since is where the lists begin, if no node remembers all Seconds.
 
 	Rejected []Rejection `json:"rejected,omitempty"`
 
-	ShadowCallers []Caller `json:"shadow_callers,omitempty"` // whom buckets in shadow mode would have refused
+	ShadowCallers []Caller `json:"shadow_callers,omitempty"` // ShadowCallers has the callers that shadow mode would have refused.
 	ShadowKeys    []Key    `json:"shadow_keys,omitempty"`
 	ShadowSkipped []Skip   `json:"shadow_skipped,omitempty"`
 
-	Busiest  *Busiest          `json:"busiest,omitzero"`   // see [Tracker.AddBusiest]
-	Accounts map[string]string `json:"accounts,omitempty"` // of the listed callers, by hash, if nodes show accounts
+	Busiest  *Busiest          `json:"busiest,omitzero"`   // Busiest is set by [Tracker.AddBusiest].
+	Accounts map[string]string `json:"accounts,omitempty"` // Accounts has the listed callers' accounts by hash, if nodes show them.
 }
 
-// Key has the refusals by the buckets whose key has certain params.
+// Key counts the refusals for one combination of params in a bucket's key.
 type Key struct {
 	Params  string `json:"params"` // such as org=acme&model=large
 	Refused uint64 `json:"refused"`
@@ -161,7 +162,7 @@ type Route struct {
 type Caller struct {
 	Hash    string `json:"caller_hash"`
 	Refused uint64 `json:"refused"`
-	Account string `json:"account,omitzero"` // while the caller is blocked, if weir knows it
+	Account string `json:"account,omitzero"` // Account is set while the caller is blocked, if weir knows it.
 }
 
 // Bucket has the refusals by one bucket.

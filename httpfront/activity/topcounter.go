@@ -5,24 +5,23 @@ import (
 	"sync/atomic"
 )
 
-// topCounter counts the refusals of the callers with the most refusals, by the Space-Saving
-// algorithm. Each set runs it for a part of the callers. Counting a known caller takes one
-// atomic addition; only a new caller needs the lock of its set. It counts names by their hash, too.
+// topCounter counts the most frequent keys, such as refused callers, in fixed memory. It uses the Space-Saving algorithm, which
+// each set runs for a part of the keys. A key is a hash, and may have a label. Counting a known key takes one atomic addition,
+// and only a new key needs the lock of its set.
 type topCounter [counterSets]counterSet
 
 const (
 	counterSets = 32
-	counterWays = 8 // callers in a set
+	counterWays = 8 // keys in one set
 )
 
-// counterSet counts callers. In a full set, a new caller replaces that with the lowest
-// count and continues from that count. So the next new caller replaces another one, and
-// callers with many refusals stay.
+// counterSet counts up to counterWays keys. In a full set, a new key replaces the key with the lowest count, and continues from
+// that count. So the next new key usually replaces a different one, and frequent keys stay.
 type counterSet struct {
-	hashes    [counterWays]atomic.Uint64 // hashes identifies the caller in each place. 0 marks a free place.
+	hashes    [counterWays]atomic.Uint64 // hashes has the key in each position, or 0 if the position is free.
 	counts    [counterWays]atomic.Uint64
 	mu        sync.Mutex          // mu is held to change hashes, and protects the fields below.
-	inherited [counterWays]uint64 // inherited has the count that each caller inherited, which drain subtracts.
+	inherited [counterWays]uint64 // inherited has the count that each key took over from the one it replaced. drain subtracts it.
 	labels    [counterWays][]byte
 }
 
@@ -46,8 +45,8 @@ func (c *topCounter) add(hash uint64, label []byte) {
 			lowest = i
 		}
 	}
-	// A goroutine that has just found the old hash here may still count for the new one.
-	// That misplaces at most one refusal for each core.
+	// A goroutine that has just found the old hash here may still add its count to the new key. That misplaces at most one count
+	// for each core.
 	s.inherited[lowest] = s.counts[lowest].Load()
 	s.labels[lowest] = append(s.labels[lowest][:0], label...)
 	s.hashes[lowest].Store(hash)
@@ -64,7 +63,7 @@ func (s *counterSet) count(hash uint64) bool {
 	return false
 }
 
-// drain passes all counts to take and resets them. They are never too high.
+// drain calls take for each key that was counted, and resets the counts. A reported count is never too high.
 func (c *topCounter) drain(take func(hash uint64, label []byte, n uint64)) {
 	for i := range c {
 		s := &c[i]
@@ -74,7 +73,7 @@ func (c *topCounter) drain(take func(hash uint64, label []byte, n uint64)) {
 			s.inherited[j] = 0
 			if hash := s.hashes[j].Load(); n > 0 && hash != 0 {
 				take(hash, s.labels[j], n)
-			} else if len(s.labels[j]) > 0 { // a name may be private
+			} else if len(s.labels[j]) > 0 { // A label may be private, so an idle key does not keep it.
 				s.hashes[j].Store(0)
 				s.labels[j] = nil
 			}

@@ -12,7 +12,7 @@ type PurgeRequest struct {
 type Purged struct {
 	Counters  *int   `json:"counters"`
 	DryRun    bool   `json:"dry_run"`
-	Unreached int    `json:"unreached"` // Unreached counts the living members that may still have such counters.
+	Unreached int    `json:"unreached"` // Unreached counts the living members that missed the purge.
 	Names     int    `json:"names,omitzero"`
 	NamesKept string `json:"names_kept,omitzero"` // NamesKept says why the purge removes no names.
 }

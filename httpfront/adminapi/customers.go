@@ -8,7 +8,7 @@ import (
 	"weir/limiter/customers/preview"
 )
 
-// Written is the part of an answer that says how safe a change is.
+// Written is the part of an answer that describes how safely a change is stored.
 type Written struct {
 	Storage   cluster.Storage `json:"storage,omitzero"` // Storage is absent after a dry run, and for the block of a caller.
 	Unreached int             `json:"unreached"`        // Unreached counts the members that do not know of the change yet.
@@ -28,7 +28,8 @@ type OverridesSet struct {
 
 func (s *OverridesSet) IsComplete() bool { return s.Capacity != nil }
 
-// OverridePage is the answer of GET /v1/overrides. T is [override.JSON], or its text: a node ends a page by its size.
+// OverridePage is the answer of GET /v1/overrides. T is [override.JSON] for a reader. A node uses the encoded text instead,
+// because it ends a page by its size in bytes.
 type OverridePage[T any] struct {
 	Overrides []T      `json:"overrides"`
 	Next      string   `json:"next,omitzero"`

@@ -7,5 +7,5 @@ type KeyHashRequest struct {
 
 // KeyHash is the answer of POST /v1/key-hash.
 type KeyHash struct {
-	Hash string `json:"hash"` // the value of params.key
+	Hash string `json:"hash"` // Hash is the value of params.key for the key.
 }

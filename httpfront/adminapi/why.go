@@ -26,16 +26,18 @@ type Selector struct {
 	// Limits asks for a list of limits, even if the customer has no overrides and the policy reports no bucket.
 	Limits bool `json:"limits"`
 
-	// Namespace narrows a Key to the checks of one namespace, which may be "default". If it is empty, all count.
+	// Namespace narrows a Key to the checks of one namespace, which may be "default". If it is empty, the checks of all
+	// namespaces match.
 	Namespace string `json:"namespace,omitzero"`
 }
 
 // Explanation is the answer of POST /v1/why.
 type Explanation struct {
 	Verdict customers.Verdict `json:"verdict"`
-	// NotExamined names the buckets and rules of which the verdict knows only recent refusals.
+	// NotExamined names the buckets and rules whose counts were not read, so the verdict rests only on their recent refusals.
 	NotExamined []string `json:"not_examined"`
-	// NeedAccount has those of NotExamined that count each account, if only params are given.
+	// NeedAccount names the buckets in NotExamined whose key has the account. It is set only if the request gives params without
+	// an account.
 	NeedAccount []string `json:"need_account,omitempty"`
 
 	Blocks   []CallerBlock       `json:"blocks"`
@@ -43,7 +45,7 @@ type Explanation struct {
 	Missing  []string            `json:"missing"`          // Missing names the members whose refusals or records did not arrive.
 	Shadow   []customers.Refusal `json:"shadow,omitempty"` // Shadow has what limits in shadow mode would have refused.
 	Account  string              `json:"account,omitzero"` // Account is the account behind a hash, if a node shows accounts.
-	// Support says that the question came with a token that may reset only customers.
+	// Support is true if the request's token has the role support, which may reset only the counts of customers.
 	Support bool `json:"support,omitzero"`
 
 	Credentials []string `json:"credentials,omitzero"` // Credentials has the kinds that the policy declares, if an account has blocks.
@@ -54,7 +56,7 @@ type Explanation struct {
 	Overrides  []override.JSON `json:"overrides,omitzero"`
 	Incomplete []string        `json:"incomplete,omitzero"` // Incomplete says why counts may be too low.
 
-	// HasRuleCounts says that the customer has counts of operations, which Limits has only if they refuse.
+	// HasRuleCounts is true if the customer has counts in the rules of operations. Limits lists those counts only if they refuse.
 	HasRuleCounts bool `json:"has_rule_counts,omitzero"`
 }
 

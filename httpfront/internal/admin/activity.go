@@ -14,7 +14,7 @@ import (
 	"weir/limiter/engine"
 )
 
-// activityQuery asks a node for its history. The recorder writes and reads the texts.
+// activityQuery asks a node for its history of decisions. [activity.Tracker] encodes and decodes the texts.
 var activityQuery = query.New("activity", query.Text, query.Text)
 
 func (a *Admin) answerActivity(_ context.Context, request string) (string, error) {
@@ -22,8 +22,8 @@ func (a *Admin) answerActivity(_ context.Context, request string) (string, error
 	return a.Activity.Reply(request, a.replication())
 }
 
-// WatchActivity records this node's history, and fetches that of the others, soon after
-// each step begins. It returns when the context is done.
+// WatchActivity updates this node's history of decisions, and fetches that of the other nodes, soon after each step begins. It
+// returns when the context is done.
 func (a *Admin) WatchActivity(ctx context.Context) {
 	var learning sync.WaitGroup
 	defer learning.Wait()
@@ -40,8 +40,8 @@ func (a *Admin) WatchActivity(ctx context.Context) {
 	}
 }
 
-// fetchActivity updates the history of all nodes. It returns the names of the other nodes
-// that have answered, and of those that have not.
+// fetchActivity updates the history of all nodes. It returns the names of the other nodes that have answered, and the names of
+// those that have not.
 func (a *Admin) fetchActivity(ctx context.Context) (answered, missing []string) {
 	a.Activity.Update()
 	replies, missing := activityQuery.AskAll(ctx, a.Cluster, a.Activity.Request())
@@ -68,7 +68,7 @@ func (a *Admin) refusals() map[string]uint64 {
 	return all
 }
 
-// shadowRefusals returns how many refusals shadow mode has left out, for each bucket that has any.
+// shadowRefusals returns how many requests each bucket in shadow mode would have refused. It omits buckets with none.
 func (a *Admin) shadowRefusals() map[string]uint64 {
 	all := make(map[string]uint64)
 	a.Engine.InForce().EachOutcome(func(name string, _ bool, o *engine.Outcomes) {
@@ -108,7 +108,7 @@ func (a *Admin) showTop(r *server.Request) server.Answer {
 		top.Busiest.Missing = append(top.Busiest.Missing, missing...)
 	}
 	for i, c := range top.Callers {
-		hash, _ := parseHash(c.Hash) // the recorder has written it
+		hash, _ := parseHash(c.Hash) // The Tracker has formatted the hash, so it is valid.
 		top.Callers[i].Account = a.Customers.History.Blocked(hash).Account
 	}
 	return answer(adminapi.Top{Top: *top, Missing: missing})

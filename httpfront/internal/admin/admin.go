@@ -1,4 +1,4 @@
-// Package admin has the endpoints for operators, all on the admin listener.
+// Package admin implements the endpoints for operators, which the admin listener serves.
 package admin
 
 import (
@@ -35,33 +35,34 @@ import (
 
 // Config configures an Admin.
 type Config struct {
-	Cluster      *cluster.Cluster // not open yet
+	Cluster      *cluster.Cluster // Cluster must not be open yet, because New registers handlers for queries.
 	Limiter      *limiter.Limiter
-	Engine       *engine.Engine     // of the limiter
-	Customers    *customers.Service // of the limiter
-	Label        string             // name of the cluster
+	Engine       *engine.Engine     // Engine is the engine of Limiter.
+	Customers    *customers.Service // Customers is the customer service of Limiter.
+	Label        string             // Label is the name of the cluster.
 	Self         func() ring.Member
-	Now          func() time.Time // wall clock
+	Now          func() time.Time // Now is the wall clock.
 	Log          *slog.Logger
-	Ready        func() bool // the node can decide
+	Ready        func() bool // Ready reports whether the node can decide.
 	ReloadPolicy func() ([]file.Problem, error)
-	Answers      func(visit func(endpoint string, status int, count uint64)) // see [server.Server.VisitAnswers]
+	// Answers visits the counts of HTTP answers, as [server.Server.VisitAnswers] does.
+	Answers func(visit func(endpoint string, status int, count uint64))
 
-	ValidatePolicy    func(*policy.Policy) error // returns why this node would refuse a valid policy; may be nil
-	CertificateExpiry func() time.Time           // zero without TLS
-	WebhookStats      func() webhook.Stats       // may be nil
-	Tokens            *tokens.Set                // may be nil
-	Queue             *admission.Queue           // for its metrics; may be nil
+	ValidatePolicy    func(*policy.Policy) error // ValidatePolicy returns why this node would refuse a valid policy. It may be nil.
+	CertificateExpiry func() time.Time           // CertificateExpiry returns zero without TLS.
+	WebhookStats      func() webhook.Stats       // WebhookStats may be nil.
+	Tokens            *tokens.Set                // Tokens may be nil.
+	Queue             *admission.Queue           // Queue is read only for metrics. It may be nil.
 }
 
-// Admin answers operators.
+// Admin serves the endpoints for operators.
 type Admin struct {
 	Config
-	Activity *activity.Tracker    // Activity is where the front records its decisions.
+	Activity *activity.Tracker    // Activity is the history of decisions. The limiter and the front add to it.
 	Metrics  *prometheus.Registry // Metrics has what GET /metrics shows.
 
 	usage      usageLists
-	previewing chan struct{} // previewing lets one preview of a policy run at a time.
+	previewing chan struct{} // previewing is a semaphore that lets one preview of a policy run at a time.
 
 	firstPolicy atomic.Pointer[policyAge] // firstPolicy has the age of the policy with which the node has started.
 }
@@ -85,7 +86,7 @@ func New(config Config) *Admin {
 	return a
 }
 
-// Endpoints returns the endpoints.
+// Endpoints returns the table of the admin listener's endpoints.
 func (a *Admin) Endpoints() []server.Endpoint {
 	get := func(path string, role server.Role, handle func(*server.Request) server.Answer) server.Endpoint {
 		return server.Endpoint{Method: http.MethodGet, Path: path, Listener: server.OnAdmin, Role: role, Handle: handle}
@@ -158,7 +159,8 @@ func (a *Admin) Endpoints() []server.Endpoint {
 	return endpoints
 }
 
-// readyGet is [server.WhenReady] for requests without a body. A node that is not ready may lack records.
+// readyGet is [server.WhenReady] for requests without a body. Reads must wait, too, because a node that is not ready may lack
+// records.
 func (a *Admin) readyGet(handle func(*server.Request) server.Answer) func(*server.Request) server.Answer {
 	return func(r *server.Request) server.Answer {
 		if !a.Ready() {
@@ -181,7 +183,7 @@ func (a *Admin) inNamespace(handle func(*server.Request) server.Answer) func(*se
 	}
 }
 
-// anyBytes replaces what is not UTF-8. Values from a proxy's headers can have any bytes.
+// anyBytes makes the encoder replace invalid UTF-8 instead of failing. Values from a proxy's headers can have any bytes.
 var anyBytes = jsontext.AllowInvalidUTF8(true)
 
 // answer returns v as JSON.
@@ -193,7 +195,7 @@ func answer(v any, options ...json.Options) server.Answer {
 	return server.JSON(append(body, '\n'))
 }
 
-// withoutNewline removes the newline at the end, which some endpoints never had.
+// withoutNewline removes the final newline from an answer, because some endpoints have never sent one.
 func withoutNewline(a server.Answer) server.Answer {
 	a.Body = bytes.TrimSuffix(a.Body, []byte("\n"))
 	return a

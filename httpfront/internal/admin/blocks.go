@@ -18,7 +18,7 @@ import (
 	"weir/policy/fastjson"
 )
 
-// namedBlock describes a block, with the account of its caller if weir knows that.
+// namedBlock describes a block, with the account or the network behind its hash if weir knows that.
 type namedBlock struct {
 	adminapi.Block
 	history.Blocked
@@ -58,7 +58,7 @@ func (a *Admin) block(r *server.Request) server.Answer {
 	case len(req.By) > maxBy:
 		return badRequest("by", fmt.Sprintf("%d bytes, at most %d", len(req.By), maxBy)).Answer()
 	}
-	origin, _ := r.Origin() // the reason is in the body
+	origin, _ := r.Origin() // Only the query's reason can be invalid, and this endpoint takes the reason from the body.
 	origin.Reason = req.Reason
 	if !origin.Verified {
 		origin.By = cmp.Or(req.By, origin.By)
@@ -122,7 +122,7 @@ func (a *Admin) listBlocks(*server.Request) server.Answer {
 	}{[]namedBlock{}}
 	for _, b := range a.Cluster.Blocks() {
 		identity := a.Customers.History.Blocked(b.Caller)
-		identity.VerifiedBy = "" // the answer has by and verified
+		identity.VerifiedBy = "" // The answer has the fields by and verified instead.
 		list.Blocks = append(list.Blocks, namedBlock{a.describeBlock(b), identity})
 	}
 	for _, o := range a.Customers.BlockedParams() {
@@ -131,7 +131,7 @@ func (a *Admin) listBlocks(*server.Request) server.Answer {
 	return answer(list)
 }
 
-// target returns the hash of the caller that a request names, or else a param's value.
+// target returns what a request to block or unblock names: the hash of a caller, or a subject with a param's value.
 func (a *Admin) target(ref *adminapi.CallerRef) (caller uint64, subject limiter.Subject, err error) {
 	if subject, err = a.blockedSubject(ref); err == nil && subject.Param == "" {
 		caller, err = a.caller(ref)
@@ -154,7 +154,7 @@ func (a *Admin) caller(ref *adminapi.CallerRef) (uint64, error) {
 	return parseHash(ref.Hash)
 }
 
-// parseHash reads the member caller_hash of a request.
+// parseHash parses the field caller_hash of a request.
 func parseHash(text string) (uint64, error) {
 	caller, err := strconv.ParseUint(text, 16, 64)
 	if err != nil || len(text) != 16 || caller == 0 {

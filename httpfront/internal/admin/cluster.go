@@ -55,12 +55,12 @@ func (a *Admin) describeCluster(r *server.Request) server.Answer {
 	return answer(info, jsontext.WithIndent("  "))
 }
 
-// replicasAt returns the number of partitions that the member should have copies of.
+// replicasAt returns the number of partitions of which the member should hold the replica.
 func (a *Admin) replicasAt(name string) int {
 	return a.Cluster.View().ReplicasAt(name) * a.Cluster.Replicas()
 }
 
-// rollback names the latest release, to which every cluster can go back.
+// rollback describes the latest release, to which every cluster can go back.
 func rollback() *overview.Rollback {
 	latest := len(releases.Commits) - 1
 	text := "Can go back to release " + releases.Numbers[latest] + ", with the flags and policy fields that it knows"

@@ -48,7 +48,7 @@ func (a *Admin) correct(r *server.Request) server.Answer {
 	return answer(result)
 }
 
-// logCorrection names the customers by hashes, because a param may be a secret.
+// logCorrection logs the correction of a count. It names the customers by their hashes, because a param may be a secret.
 func (a *Admin) logCorrection(c *customers.Correction, origin history.Origin, before int64, after any) {
 	var hashes []string
 	for _, s := range c.Subjects() {

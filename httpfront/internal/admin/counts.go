@@ -51,7 +51,8 @@ func (a *Admin) purge(r *server.Request) server.Answer {
 	return answer(adminapi.Purged{Counters: &counters, DryRun: req.DryRun, Unreached: unreached, Names: names, NamesKept: whyNone})
 }
 
-// dismiss serves POST /v1/dismiss: all nodes stop reporting lost counts and records, customers that lists lack, and replaced quotas.
+// dismiss serves POST /v1/dismiss. All nodes then stop reporting lost counts, lost records, customers missing from lists of
+// usage, and replaced quotas.
 func (a *Admin) dismiss(r *server.Request) server.Answer {
 	if err := fastjson.Decode(r.Body, new(struct{})); err != nil {
 		return server.BadRequest(err).Answer()

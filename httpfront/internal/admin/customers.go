@@ -13,11 +13,11 @@ import (
 )
 
 const (
-	maxCustomers = 100 // in the answer of a search
-	maxSearch    = 256 // bytes of its text
+	maxCustomers = 100 // customers in the answer to a search
+	maxSearch    = 256 // bytes of a search's text
 )
 
-// refusedCustomersQuery asks a node for the customers in its latest refusals whose name contains a text.
+// refusedCustomersQuery asks a node which of its recently refused customers have a name that contains a text.
 var refusedCustomersQuery = query.New("refused customers", query.Text, query.JSON[[]limiter.Subject](anyBytes))
 
 func (a *Admin) answerRefusedCustomers(_ context.Context, text string) ([]limiter.Subject, error) {
@@ -42,7 +42,7 @@ func (a *Admin) findCustomersByBody(r *server.Request) server.Answer {
 		Search string `json:"search"`
 		Limit  int64  `json:"limit"`
 	}
-	if fastjson.Decode(r.Body, &req) != nil { // the error could quote the key
+	if fastjson.Decode(r.Body, &req) != nil { // The decoder's error could quote an API key, so it is not returned.
 		return badRequest("", `send a JSON object with only the string "search" and the number "limit"`).Answer()
 	}
 	if req.Limit < 0 || req.Limit > maxCustomers {
@@ -61,10 +61,10 @@ func (a *Admin) searchCustomers(ctx context.Context, text string, limit int) ser
 	}
 	var found struct {
 		Customers []customer `json:"customers"`
-		Accounts  bool       `json:"accounts"` // a bucket has the account in its key
-		Params    []string   `json:"params"`   // that buckets have in their keys
+		Accounts  bool       `json:"accounts"` // Accounts is true if some bucket has the account in its key.
+		Params    []string   `json:"params"`   // Params has the params in the keys of all buckets.
 	}
-	a.Cluster.FlushNotes(ctx) // the search only suggests customers, so it may miss the newest
+	a.Cluster.FlushNotes(ctx) // The search only suggests customers, so it does not matter if it misses the newest names.
 	for _, s := range a.Customers.Customers(text, limit, a.refusedCustomers(ctx, text)...) {
 		c := customer{Account: s.Value}
 		if s.Param != "" {
@@ -82,8 +82,8 @@ func (a *Admin) searchCustomers(ctx context.Context, text string, limit int) ser
 	return answer(found)
 }
 
-// refusedCustomers returns the recently refused customers whose name contains a text. It leaves out those of a member
-// that does not answer, because a search only suggests customers.
+// refusedCustomers returns the recently refused customers whose name contains a text. It skips a member that does not answer,
+// because a search only suggests customers.
 func (a *Admin) refusedCustomers(ctx context.Context, text string) []limiter.Subject {
 	ctx, cancel := context.WithTimeout(ctx, a.Cluster.QueryTimeout())
 	defer cancel()

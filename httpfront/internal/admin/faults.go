@@ -12,7 +12,8 @@ import (
 	"weir/ring"
 )
 
-// severity ranks kinds of faults: those that change decisions now above those that may later.
+// severity returns the rank of a kind of fault. A fault that changes decisions now ranks higher than one that may change them
+// later.
 func severity(kind faults.Kind) int {
 	return slices.Index([]faults.Kind{
 		faults.Certificate, faults.Credentials, faults.Policy, faults.Snapshot, faults.InMemory, faults.Records, faults.NearBound, faults.Clock,
@@ -22,7 +23,7 @@ func severity(kind faults.Kind) int {
 	}, kind)
 }
 
-// mtuAdvice ends the faults that a link which drops large packets can cause.
+// mtuAdvice ends the text of each fault that may be caused by a link which drops large packets.
 const mtuAdvice = ". If only large packets get lost, correct the MTU"
 
 // faults returns everything that is wrong with the cluster, the worst first: what each member reports
@@ -48,12 +49,12 @@ func (a *Admin) faults(reported map[string]cluster.MemberStatus) []overview.Faul
 			add(faults.Failed, oneWay)
 		case oneWay != "":
 			add(faults.Slow, oneWay)
-		case isUnreached(a.Cluster.Self(), reported): // all others seem slow or dead to it
+		case isUnreached(a.Cluster.Self(), reported): // No member can call this node, so all of them seem slow or dead to it.
 		case m.State == ring.Failed && len(lost) > 0:
 			add(faults.Failed, "does not answer, and may have counts that no other node has. Restart it with its snapshot")
 		case m.State == ring.Failed:
 			add(faults.Failed, "does not answer, so its replicas decide. Restart it or replace it")
-		case isCutOff: // its own fault names the likely cause
+		case isCutOff: // This node's own fault names the likely cause.
 		case caller != "":
 			add(faults.Slow, "cannot be called by "+caller+": "+err+". See that it runs and its --rpc port is open, and use TLS on all nodes or on none"+mtuAdvice)
 		case m.State == ring.Active && isSlow(m.Name, a.Cluster.Self(), reported):
@@ -75,7 +76,7 @@ func (a *Admin) faults(reported map[string]cluster.MemberStatus) []overview.Faul
 	return list
 }
 
-// losses returns one fault for the lost counts of all members, under the name of the first, or none.
+// losses returns one fault for the lost counts of all members, or nil. The fault has the name of the first member with a loss.
 func losses(reported map[string]cluster.MemberStatus) []overview.Fault {
 	var total cluster.Loss
 	var first string
@@ -90,7 +91,7 @@ func losses(reported map[string]cluster.MemberStatus) []overview.Fault {
 	return []overview.Fault{{Member: first, Fault: faults.Fault{Kind: faults.Lost, Text: total.Describe(), Since: total.At}}}
 }
 
-// headroomNotes returns a note if some member cannot tell now whether it has the fault [faults.NoHeadroom].
+// headroomNotes returns a note if some member cannot determine now whether it has the fault [faults.NoHeadroom].
 //
 // A node has that fault if the stop of one other node would take it to nine tenths of a bound. The fault neither begins
 // nor ends while partitions move or a member is missing. A node that keeps all counts, or none, never has it.
@@ -117,7 +118,7 @@ func largePartitionNotes(reported map[string]cluster.MemberStatus) (notes []over
 	return notes
 }
 
-// failedCall returns the first member that cannot connect to the named one, and its error.
+// failedCall returns the first member that cannot connect to the named member, and its error. Both are empty if there is none.
 func failedCall(name string, reported map[string]cluster.MemberStatus) (caller, err string) {
 	for _, caller := range slices.Sorted(maps.Keys(reported)) {
 		if err, failed := reported[caller].Unreachable[name]; failed {
@@ -127,8 +128,8 @@ func failedCall(name string, reported map[string]cluster.MemberStatus) (caller, 
 	return "", ""
 }
 
-// isSlow reports whether a member answers this node too slowly. Of this node itself, most of the others
-// must say so, because a slow node also finds the others slow.
+// isSlow reports whether the named member answers this node too slowly. This node itself counts as slow only if most other
+// members report it, because a slow node also finds its peers slow.
 func isSlow(name, self string, reported map[string]cluster.MemberStatus) bool {
 	if name != self {
 		return slices.Contains(reported[self].Slow, name)
@@ -142,23 +143,25 @@ func isSlow(name, self string, reported map[string]cluster.MemberStatus) bool {
 	return 2*complaints > len(reported)-1
 }
 
-// absentAfter is how long a node may be away before that is a fault, as it is during a restart.
+// absentAfter is how long a node may be unavailable, as during a restart, before that is a fault.
 const absentAfter = 20 * time.Second
 
-// absent returns a fault for each seed at which this node finds no member. Such a node has no name
-// here, so the fault has its address. A node that is alone lists these addresses in its own fault.
+// absent returns a fault for each seed at which this node finds no member. The name of such a node is unknown, so the fault has
+// its address. absent returns none if this node is alone, because that fault already lists the addresses.
 func (a *Admin) absent() []overview.Fault {
 	list := []overview.Fault{}
 	if a.Cluster.Faults().Has(faults.Alone) {
 		return list
 	}
-	failed := make(map[string]bool) // these have a fault with their name
+	// failed marks the gossip addresses of failed members, which already have a fault under their names.
+	failed := make(map[string]bool)
 	for _, m := range a.Cluster.View().Members() {
 		failed[m.Gossip] = m.State == ring.Failed
 	}
 	for _, err := range a.Cluster.JoinErrors() {
 		switch {
-		case errors.Is(err, ring.ErrSecret) && err.Err.Error() != ring.ErrSecret.Error(): // it may be no node at all
+		// The error has a further cause, so the seed may not be a node at all.
+		case errors.Is(err, ring.ErrSecret) && err.Err.Error() != ring.ErrSecret.Error():
 			list = append(list, overview.Fault{Member: err.Address, Fault: faults.Fault{
 				Kind: faults.OtherSecret,
 				Text: "is a seed of " + a.Cluster.Self() + ", but " + err.Err.Error() +

@@ -28,7 +28,7 @@ func (a *Admin) listHistory(r *server.Request) server.Answer {
 	return answer(adminapi.History{Changes: a.Customers.History.Of(a.Customers.SubjectHash(subject))})
 }
 
-// describeSession serves GET /v1/session. It has what the page needs before it knows which parts the token may see.
+// describeSession serves GET /v1/session. The status page calls it first, to learn which of its parts the token may see.
 func (a *Admin) describeSession(r *server.Request) server.Answer {
 	type proxy struct {
 		Accounts bool `json:"accounts"`
@@ -36,14 +36,14 @@ func (a *Admin) describeSession(r *server.Request) server.Answer {
 	}
 	session := struct {
 		Support bool      `json:"support"`
-		Author  string    `json:"author,omitzero"` // the name of the token
+		Author  string    `json:"author,omitzero"` // Author is the name of the token.
 		Label   string    `json:"label"`
 		Node    string    `json:"node"`
 		Policy  string    `json:"policy"`
 		Time    time.Time `json:"time"`
 
-		LatestStart time.Time `json:"latest_start,omitzero"` // of a node, which has then lost its refusals
-		Proxy       *proxy    `json:"proxy,omitzero"`        // what the proxy around this node reads from requests
+		LatestStart time.Time `json:"latest_start,omitzero"` // LatestStart is when a node last started, and so lost its refusals.
+		Proxy       *proxy    `json:"proxy,omitzero"`        // Proxy describes what the weir proxy around this node reads from requests.
 	}{Support: r.IsFromSupport(), Label: a.Label, Node: a.Cluster.Self(), Policy: a.Limiter.Policy().Hash(), Time: a.Now().UTC()}
 	if p := a.Engine.Proxy.Load(); p != nil {
 		session.Proxy = &proxy{Accounts: p.SendsAccounts, Keys: p.HashesKeys}
@@ -57,16 +57,17 @@ func (a *Admin) describeSession(r *server.Request) server.Answer {
 
 // logAuthor returns the author of a request, for the log.
 func logAuthor(r *server.Request) slog.Attr {
-	origin, _ := r.Origin() // only its reason can be invalid
+	origin, _ := r.Origin() // Only the reason can be invalid, and the log does not need it.
 	return origin.Attr()
 }
 
-// notForSupport returns the problem for a request that the role support may not make, although it may call the endpoint.
+// notForSupport returns the problem for a request that the role support may not make, although it may call the endpoint. instead
+// is the advice that ends the message.
 func notForSupport(instead string) *server.Problem {
 	return &server.Problem{Status: http.StatusForbidden, Detail: "the role support works on one customer at a time; " + instead}
 }
 
-// identityOf returns the account or the network behind a block. It is zero for an address, and for an unknown hash.
+// identityOf returns the account or the network behind a block. The result is zero for a single address, and for an unknown hash.
 func (a *Admin) identityOf(ref *adminapi.CallerRef, hash uint64) history.Blocked {
 	if namesNetwork(ref) {
 		return history.Blocked{Network: subnetOf(ref.Caller.IP).String()}
@@ -89,8 +90,11 @@ func (a *Admin) identityOf(ref *adminapi.CallerRef, hash uint64) history.Blocked
 	return identity
 }
 
-// auditBlock adds to an account's history that the block of one of its callers has changed. A duration of 0 is no block.
-// Of other callers it only notes the network, and whether the author is verified.
+// auditBlock adds the change of a caller's block to its account's history. before and after are the block's remaining durations,
+// and 0 means no block.
+//
+// A caller without an account has no history. For such a caller, auditBlock stores only the network, and whether the author is
+// verified.
 func (a *Admin) auditBlock(
 	ctx context.Context, origin history.Origin, identity history.Blocked, caller uint64, before, after time.Duration,
 ) {

@@ -20,7 +20,7 @@ type inspection struct {
 	NoReset  string         `json:"no_reset,omitempty"` // NoReset says why the node would refuse this request as a reset.
 }
 
-// place says where a bucket is.
+// place describes which nodes have a bucket's count.
 type place struct {
 	Bucket    string `json:"bucket"`
 	Partition uint32 `json:"partition"`
@@ -29,8 +29,8 @@ type place struct {
 	adminapi.Traits
 }
 
-// inspect serves POST /v1/inspect. It returns what weir would answer now to a request, to an
-// operation or to generic limits, and where each bucket is. It spends nothing.
+// inspect serves POST /v1/inspect. It returns what weir would answer now to a request, an operation or a list of checks, and
+// which nodes have each count. It spends nothing.
 func (a *Admin) inspect(r *server.Request) server.Answer {
 	members := make(map[string]jsontext.Value)
 	if err := fastjson.Decode(r.Body, &members); err != nil {
@@ -76,7 +76,8 @@ func (a *Admin) inspectRequest(r *server.Request, add addBucket) (decision []byt
 	}
 	request.Action, request.Hold, request.ReservedAt = "peek", "", ""
 	request.Namespace = r.Namespace
-	request.Known = true // an operator's flags must not move a spent share
+	// The operator's flags may differ from the customer's plan. They must not rescale the part of the limit that is used.
+	request.Known = true
 	var b limiter.Batch
 	item := b.Add(&request)
 	a.Limiter.DecideBatch(r.Context, &b)
@@ -90,7 +91,8 @@ func (a *Admin) inspectRequest(r *server.Request, add addBucket) (decision []byt
 	return item.Decision.AppendJSON(nil), caller, nil
 }
 
-// whyNoReset returns why the node would refuse the inspected request as a reset, or "". It only plans that reset.
+// whyNoReset returns why the node would refuse the inspected request as a reset, or "". It only plans the reset, and changes
+// nothing.
 func (a *Admin) whyNoReset(r *server.Request) string {
 	var request policy.Request
 	if err := fastjson.Decode(r.Body, &request); err != nil {

@@ -7,10 +7,11 @@ import (
 	"weir/policy/fastjson"
 )
 
-// hashKey serves POST /v1/key-hash. A page that comes over plain HTTP cannot hash a key itself.
+// hashKey serves POST /v1/key-hash. The status page needs it, because browsers offer no hash functions to a page that came over
+// plain HTTP.
 func hashKey(r *server.Request) server.Answer {
 	var req adminapi.KeyHashRequest
-	if fastjson.Decode(r.Body, &req) != nil { // the error could quote the key
+	if fastjson.Decode(r.Body, &req) != nil { // The decoder's error could quote the key, so it is not returned.
 		return badRequest("", `send a JSON object with only the string "key"`).Answer()
 	}
 	hash, err := apikey.HashPasted(req.Key)

@@ -7,14 +7,15 @@ import (
 	"weir/internal/clientip"
 )
 
-// The block of a network is that of a caller with the hash [weir/limiter/customers.Service.Subnet]. The history has its name.
+// A network is blocked like a caller, under the hash from [weir/limiter/customers.Service.Subnet]. The history keeps the
+// network's readable form.
 
 // namesNetwork reports whether the request has a network in place of a caller's address.
 func namesNetwork(ref *adminapi.CallerRef) bool {
 	return ref.Caller != nil && ref.Caller.Account == "" && clientip.IsNetwork(ref.Caller.IP)
 }
 
-// networkHash returns the hash of the network in a field of a request.
+// networkHash parses a network and returns its hash. An error names the given field of the request.
 func (a *Admin) networkHash(field, text string) (uint64, error) {
 	network, err := clientip.ParseSubnet(text)
 	if err != nil {
@@ -23,7 +24,8 @@ func (a *Admin) networkHash(field, text string) (uint64, error) {
 	return a.Customers.Subnet(network.Addr()), nil
 }
 
-// subnetOf returns the network that a text names, or that of its address. The result is invalid for other texts.
+// subnetOf returns the network that a text names, or the network of the address that it names. The result is invalid for any
+// other text.
 func subnetOf(text string) netip.Prefix {
 	if addr, ok := clientip.Parse(text); ok {
 		return clientip.Subnet(addr)

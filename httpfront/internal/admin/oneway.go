@@ -9,17 +9,18 @@ import (
 	"weir/ring"
 )
 
-// isUnreached reports whether a member says that no other can call it.
+// isUnreached reports whether a member has found that no other member can call it.
 func isUnreached(name string, reported map[string]cluster.MemberStatus) bool {
 	return slices.Contains(reported[name].OneWay, name)
 }
 
-// reportsAlone reports whether a member has the fault of a node that is alone.
+// reportsAlone reports whether a member has the fault [faults.Alone].
 func reportsAlone(status cluster.MemberStatus) bool {
 	return slices.ContainsFunc(status.Faults, func(f faults.Fault) bool { return f.Kind == faults.Alone })
 }
 
-// describeOneWay returns the fault of a member that calls out but cannot be called, unless it has that fault itself.
+// describeOneWay returns the text of the fault of a member that can call others but cannot be called. It returns "" if the member
+// is reachable, or reports that fault itself.
 func describeOneWay(m ring.Member, reported map[string]cluster.MemberStatus) string {
 	describe := func(callers string) string {
 		return "calls out, but " + callers + " cannot reach it, so limits may be too high. Open " + m.Gossip + " and " + m.RPC +

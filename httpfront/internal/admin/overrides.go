@@ -25,8 +25,8 @@ import (
 )
 
 const (
-	defaultPage  = 1000    // overrides
-	maxPageBytes = 2 << 20 // after which a page ends early
+	defaultPage  = 1000    // rows in a page
+	maxPageBytes = 2 << 20 // a page of overrides ends early after so many bytes
 )
 
 // setOverrides serves POST /v1/overrides.
@@ -42,7 +42,7 @@ func (a *Admin) setOverrides(r *server.Request) server.Answer {
 	if p != nil {
 		return p.Answer()
 	}
-	origin, _ := r.Origin() // the query has no reason
+	origin, _ := r.Origin() // Only a reason can be invalid, and this endpoint's query has none.
 	origin.Import = fastjson.IsArray(r.Body)
 	if origin.Support && origin.Import {
 		return notForSupport("send one override, not a list").Answer()
@@ -51,7 +51,8 @@ func (a *Admin) setOverrides(r *server.Request) server.Answer {
 	for i := 0; origin.Verified && i < len(list); i++ {
 		list[i].By = origin.By
 	}
-	isPreview := dryRun && showsEffect // it shows the loss instead
+	// An unnamed override that would remove a setting is refused. A preview shows that loss instead.
+	isPreview := dryRun && showsEffect
 	if err == nil && !origin.Import && !isPreview {
 		err = a.Customers.ValidateUnnamed(&list[0])
 	}
@@ -113,7 +114,7 @@ func readOverrides(body []byte, now time.Time) ([]limiter.Override, error) {
 	return list, nil
 }
 
-// overrideList is a JSON array that stops reading at the first element too many.
+// overrideList decodes a JSON array, and stops with tooLong set once the array exceeds override.MaxList elements.
 type overrideList struct {
 	elements []jsontext.Value
 	tooLong  bool
@@ -138,8 +139,8 @@ func (l *overrideList) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
 	return err
 }
 
-// querySubject reads the query parameter account, or param as in param=org=acme. Without either, the
-// subject is zero.
+// querySubject returns the customer in the query, as in account=1001 or param=org=acme. Without either parameter, the subject is
+// zero.
 func (a *Admin) querySubject(r *server.Request) (limiter.Subject, *server.Problem) {
 	account, param := r.Query("account"), r.Query("param")
 	name, value, _ := strings.Cut(param, "=")
@@ -158,8 +159,10 @@ func (a *Admin) querySubject(r *server.Request) (limiter.Subject, *server.Proble
 	return subject, nil
 }
 
-// listOverrides serves GET /v1/overrides. A page ends between two subjects. It shows what this node applies, and asks
-// no other node: a write that has not reached a member says so in its own answer.
+// listOverrides serves GET /v1/overrides. A page never splits the overrides of one subject.
+//
+// It shows the overrides that this node applies. Only the first page of the whole list briefly waits for other members: a write
+// that has missed a member reports that in its own answer.
 func (a *Admin) listOverrides(r *server.Request) server.Answer {
 	if p := r.ValidateQuery("account", "param", "limit", "after"); p != nil {
 		return p.Answer()
@@ -203,7 +206,8 @@ func (a *Admin) listOverrides(r *server.Request) server.Answer {
 	return answer(page)
 }
 
-// gatherOverrides waits a moment for the changes that only other members have, and says whose have not arrived.
+// gatherOverrides briefly waits for changes that only other members have. It returns a warning if some members have not confirmed
+// that this node has all of theirs.
 func (a *Admin) gatherOverrides(ctx context.Context) []string {
 	ctx, cancel := context.WithTimeout(ctx, a.Cluster.QueryTimeout())
 	defer cancel()

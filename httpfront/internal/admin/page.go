@@ -7,8 +7,8 @@ import (
 	"weir/httpfront/internal/server"
 )
 
-// The files of the status page are public. The page fetches its data with the token of the
-// person who uses it.
+// pageFiles has the files of the status page. They are public: the page fetches its data with the token of the person who uses
+// it.
 //
 //go:embed page
 var pageFiles embed.FS
@@ -17,7 +17,7 @@ var pageFiles embed.FS
 // contact other servers, and other pages to show it in a frame. Browsers always check for a
 // new version, because the page belongs to the version of the node.
 func page(name, contentType string) func(*server.Request) server.Answer {
-	file, _ := pageFiles.ReadFile("page/" + name) // it is embedded
+	file, _ := pageFiles.ReadFile("page/" + name) // The file is embedded, so reading it cannot fail.
 	a := server.Answer{
 		Status:      http.StatusOK,
 		ContentType: contentType + "; charset=utf-8",

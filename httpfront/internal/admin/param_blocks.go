@@ -13,9 +13,9 @@ import (
 	"weir/limiter"
 )
 
-// The block of a param's value is an override, because only the planner knows the params of a request.
+// The block of a param's value is stored as an override, because only the planner knows the params of a request.
 
-// describeParamBlock describes an override that blocks.
+// describeParamBlock describes an override that blocks a param's value.
 func (a *Admin) describeParamBlock(o *limiter.Override) adminapi.Block {
 	info := a.describeBlock(cluster.Block{Caller: a.Customers.SubjectHash(o.Subject), Rest: max(0, o.Until.Sub(a.Now())), Reason: o.Reason, By: o.By})
 	info.Verified = o.Verified
@@ -23,8 +23,8 @@ func (a *Admin) describeParamBlock(o *limiter.Override) adminapi.Block {
 	return info
 }
 
-// blockedSubject returns the subject that a request to block or unblock names by params, or by the hash of
-// a blocked one. It is zero if the request names a caller.
+// blockedSubject returns the param's value that a request to block or unblock names, either in params or by the hash of a value
+// that is blocked. The subject is zero if the request names a caller.
 func (a *Admin) blockedSubject(ref *adminapi.CallerRef) (limiter.Subject, error) {
 	if ref.Params == nil {
 		if ref.Hash == "" || ref.Caller != nil {
@@ -47,7 +47,7 @@ func (a *Admin) blockedSubject(ref *adminapi.CallerRef) (limiter.Subject, error)
 
 func (a *Admin) blockParam(r *server.Request, origin history.Origin, s limiter.Subject, duration time.Duration) server.Answer {
 	o := limiter.Override{Subject: s, Name: limiter.BlockName, Blocked: true, Until: a.Now().Add(duration), Reason: origin.Reason, By: origin.By}
-	o.Verified = origin.Verified // for the answer
+	o.Verified = origin.Verified // Only the answer needs this.
 	set, err := a.Customers.SetOverrides(history.WithOrigin(r.Context, origin), origin.By, o)
 	if err != nil {
 		return server.BadRequest(err).Answer()

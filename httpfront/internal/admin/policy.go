@@ -135,7 +135,7 @@ func (a *Admin) listDomains(*server.Request) server.Answer {
 		if !domain.FixedWindows {
 			limit += ", fixed_windows: false"
 		}
-		name := fmt.Sprintf("%q", domain.Name+"."+r.Label) // escapes control characters
+		name := fmt.Sprintf("%q", domain.Name+"."+r.Label) // Quoting escapes control characters.
 		lines = append(lines, fmt.Sprintf("%s: %s, shadow_mode: %t, quota_mode: %t\n", name[1:len(name)-1], limit, r.Shadow, r.Quota))
 	}
 	slices.Sort(lines)

@@ -11,12 +11,14 @@ import (
 	"weir/ring"
 )
 
-// A node knows when it has reloaded its policy. But a policy can also change by a restart, and a restart need not change
-// it. So a node asks the others once, when it has joined. No disk has the answer.
+// policyAgeQuery asks a member since when its policy is in force.
+//
+// A node knows when it has reloaded its policy. But a restart may or may not change the policy, and no file keeps the time of the
+// last change. So a node asks the other members once, after it has joined.
 
 var policyAgeQuery = query.New("policy age", query.Text, query.JSON[policyAge]())
 
-// policyAge says since when the policy with a hash is in force.
+// policyAge has the hash of a policy, and the time since which it is in force.
 type policyAge struct {
 	Hash string `json:"hash"`
 	overview.PolicyAge
@@ -35,7 +37,8 @@ func (a *Admin) policyAge() *policyAge {
 	return a.firstPolicy.Load()
 }
 
-// learnPolicyAge waits until the node is ready, and asks the other members. Without answers, the age is that of the node.
+// learnPolicyAge waits until the node is ready, and then asks the other members for the age of their policies. If none answers,
+// the policy counts as in force since this node's start.
 func (a *Admin) learnPolicyAge(ctx context.Context) {
 	if a.Cluster.Await(ctx, func(*ring.View) bool { return a.Ready() }) != nil {
 		return
@@ -47,8 +50,8 @@ func (a *Admin) learnPolicyAge(ctx context.Context) {
 	a.firstPolicy.Store(new(a.firstPolicy.Load().reconcile(slices.Collect(maps.Values(others)))))
 }
 
-// reconcile returns the age of a starting node's policy: that of the member that has had it longest. If the members have
-// only other policies, the start has changed it.
+// reconcile returns the age of a starting node's policy, given the ages that the other members report. The member that has had
+// the same policy longest determines it. If the members have only other policies, this node's start counts as the change.
 func (own policyAge) reconcile(others []policyAge) policyAge {
 	oldest := own
 	for _, other := range others {

@@ -7,7 +7,7 @@ import (
 	"weir/ring"
 )
 
-// primaryNotes says why the member that this node's --primary names is not the primary.
+// primaryNotes returns a note if the member that this node's --primary names is not the primary, with the reason.
 func (a *Admin) primaryNotes(view *ring.View) []overview.Note {
 	wanted := a.Cluster.WantedPrimary()
 	if wanted == "" || wanted == view.Primary() {

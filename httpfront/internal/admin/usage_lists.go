@@ -9,18 +9,19 @@ import (
 )
 
 const (
-	// A node keeps a list for its further pages, so that these neither skip nor repeat a customer whose count moves.
+	// keptLists is how many lists a node keeps for their later pages. If it read the counts again for each page, it would skip or
+	// repeat a customer whose count changes.
 	keptLists = 4
-	listKept  = 2 * time.Minute // after its last page was read
+	listKept  = 2 * time.Minute // how long a list is kept after its last page was read
 
-	// pagesAtOnce bounds the list behind a first page, so that the fullest twenty take little memory. A client that reads
-	// all these pages gets the other customers from a second list.
+	// pagesAtOnce is the most pages that the list for a first page has, so that a request for the top twenty takes little memory.
+	// A client that reads all these pages gets the remaining customers from a second list.
 	pagesAtOnce = 1000
 )
 
-// usageLists has the lists that have further pages, the latest last.
+// usageLists keeps the lists that have further pages, the most recently read last.
 type usageLists struct {
-	reading chan struct{} // reading limits how many lists of all customers are read at once, because each takes a core.
+	reading chan struct{} // reading is a semaphore for reading lists of all customers, because each read occupies a core.
 
 	mu     sync.Mutex // mu protects the fields below.
 	lists  []*usageList
@@ -37,6 +38,7 @@ type usageList struct {
 	read       time.Time // read is when a page of the list was last read.
 }
 
+// take removes and returns the list with the given id and query, or nil. It also drops expired lists.
 func (u *usageLists) take(id int64, query string, now time.Time) (found *usageList) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -49,6 +51,7 @@ func (u *usageLists) take(id int64, query string, now time.Time) (found *usageLi
 	return found
 }
 
+// keep stores a list for its next page, and drops the oldest lists beyond keptLists.
 func (u *usageLists) keep(l *usageList, now time.Time) {
 	u.mu.Lock()
 	defer u.mu.Unlock()

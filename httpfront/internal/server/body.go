@@ -14,9 +14,9 @@ import (
 const MaxBodyBytes = 4 << 20
 
 const (
-	shortBody     = 8 << 10  // fasthttp reads no more before it calls the handler
-	keptBuffer    = 64 << 10 // the smallest buffer of a long body; hundreds of requests fit
-	maxLongBodies = 64 << 20 // sum of all buffers of long bodies
+	shortBody     = 8 << 10  // fasthttp reads at most so many bytes of a body before it calls the handler.
+	keptBuffer    = 64 << 10 // This is the smallest buffer for a long body. Hundreds of requests fit.
+	maxLongBodies = 64 << 20 // This bounds the sum of all buffers for long bodies.
 )
 
 // longBuffers allocates buffers for bodies longer than shortBody, and limits their sum.
@@ -25,9 +25,8 @@ type longBuffers struct {
 	kept sync.Pool    // kept holds *[keptBuffer]byte values for reuse.
 }
 
-// take returns an empty buffer with a capacity of n bytes, at least keptBuffer. It returns
-// nil if that is more than a quarter of the free memory, so that the longest bodies cannot
-// use up the memory for shorter ones.
+// take returns an empty buffer with a capacity of n bytes, which must be at least keptBuffer. It returns nil if n is more than a
+// quarter of the free memory, so that the longest bodies cannot use up the memory for shorter ones.
 func (l *longBuffers) take(n int) []byte {
 	for {
 		free := l.free.Load()
@@ -46,7 +45,7 @@ func (l *longBuffers) take(n int) []byte {
 	return make([]byte, 0, n)
 }
 
-// give returns a buffer.
+// give takes back a buffer that take has returned.
 func (l *longBuffers) give(buffer []byte) {
 	if cap(buffer) == keptBuffer {
 		l.kept.Put((*[keptBuffer]byte)(buffer[:keptBuffer]))
@@ -54,7 +53,7 @@ func (l *longBuffers) give(buffer []byte) {
 	l.free.Add(int64(cap(buffer)))
 }
 
-// bodyBuffer holds the body of one request after another.
+// bodyBuffer holds the body of a request, and is reused for later requests.
 type bodyBuffer struct {
 	bytes []byte // bytes is the body. It lies in short, or in a buffer from longBuffers.
 	short []byte // short is the memory for bodies of up to shortBody. It stays for the next request.

@@ -10,10 +10,9 @@ import (
 	"strings"
 )
 
-// browserProblem returns a problem if a foreign page may have made a browser send this
-// request to the admin listener: from another origin, or by a host name that an attacker
-// has pointed to this node. Other programs send no Origin, and a Host that they were
-// configured with.
+// browserProblem returns a problem if a foreign web page may have made a browser send this request to the admin listener. Such a
+// request comes from another origin, or uses a host name that an attacker has pointed to this node (DNS rebinding). Programs
+// other than browsers pass, because they send no Origin, and a Host that they were configured with.
 func (s *Server) browserProblem(e *Endpoint, r *http.Request) *Problem {
 	if host := hostOf(r); !s.isAdminHost(host, r) {
 		detail := fmt.Sprintf("the admin port does not answer to the name %.80q; use the node's address, or allow the name with --admin-host", host)
@@ -41,7 +40,8 @@ func (s *Server) browserProblem(e *Endpoint, r *http.Request) *Problem {
 // typeBytes is the type of a body that a raw handler reads as a stream.
 const typeBytes = "application/octet-stream"
 
-// typeProblem refuses the types that browsers let any page post without asking the server first.
+// typeProblem returns a problem unless a POST has a type that needs a CORS preflight. Browsers let any page post the other types
+// without asking the server first.
 func typeProblem(e *Endpoint, r *http.Request) *Problem {
 	wanted := TypeJSON
 	if e.Raw != nil {

@@ -6,22 +6,21 @@ import (
 	"time"
 )
 
-// Deadlines set with SetDeadline for each request would cost more than a decision: a clock
-// reading and a timer each for waiting, reading and writing. Instead a connection stores
-// only its phase and the number of the sweep in which the phase began. The listener sweeps
-// all connections twice a second, and makes those fail that exceed their timeout.
+// Calling SetDeadline for each request would cost more than a decision: a clock reading and a timer each for waiting, reading and
+// writing. Instead, a connection stores only its phase and the number of the sweep in which that phase began. The listener sweeps
+// all connections twice a second, and fails those that have exceeded their timeout.
 
-// sweepInterval is also how late a timeout may be noticed.
+// sweepInterval is the time between two sweeps, and so also how late a timeout may be noticed.
 const sweepInterval = 500 * time.Millisecond
 
 // phase is what a connection is doing.
 type phase uint64
 
 const (
-	idle     phase = iota // waiting for the next request
-	reading               // a request is arriving; also before the first one
-	writing               // an answer is being sent
-	deciding              // a call waits for its turn, or is being decided
+	idle     phase = iota // The connection waits for the next request.
+	reading               // A request is arriving, or the connection waits for its first one.
+	writing               // An answer is being sent.
+	deciding              // A call waits in the queue, or is being decided.
 	phases
 )
 
@@ -34,11 +33,10 @@ const (
 	idleTimeout  = 2 * time.Minute // by default
 )
 
-// sweeps returns after how many sweeps the time has surely passed. The first sweep may
-// follow at once, so it does not count.
+// sweeps returns the number of sweeps after which d has surely passed. The first sweep may follow at once, so it does not count.
 func sweeps(d time.Duration) uint64 { return uint64((d+sweepInterval-1)/sweepInterval) + 1 }
 
-// phaseState holds the phase of a connection and the number of the last sweep before it.
+// phaseState packs the phase of a connection, and the number of the last sweep before that phase began, into one atomic word.
 type phaseState struct{ atomic.Uint64 }
 
 func (s *phaseState) set(p phase, sweep uint64) { s.Store(sweep*uint64(phases) + uint64(p)) }

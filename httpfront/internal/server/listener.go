@@ -24,10 +24,9 @@ import (
 //     first, with 503.
 //   - On the API port, a request must arrive within 10 s, and its answer must be read within 10 s.
 
-// limitedListener limits the number of open connections, and shares them fairly. When it
-// is full, a new connection replaces an idle one of the host with the most connections,
-// as long as that host has more than the new one. Otherwise the new connection gets a
-// problem as its answer and is closed.
+// limitedListener limits the number of open connections, and shares them fairly among hosts. When the listener is full, a new
+// connection replaces an idle one of the host with the most connections, as long as that host has more than the new connection's
+// host. Otherwise the new connection gets a 503 and is closed.
 type limitedListener struct {
 	net.Listener
 	max      int
@@ -35,13 +34,14 @@ type limitedListener struct {
 	log      *slog.Logger
 	refused  func(status int) // refused is called for each refused connection.
 
-	// arrivals, departures and drops pace new connections, closing ones and dropped calls. They are separate, so that none of these crowds
-	// waits behind another. They are nil on the admin port.
+	// arrivals, departures and drops pace new connections, closing connections and dropped calls. They are separate, so that a
+	// burst of one kind does not delay the others. They are nil on the admin port.
 	arrivals, departures, drops *turnstile
 
 	closing sync.Once
 	closed  chan struct{}
-	sweep   atomic.Uint64 // sweep is the number of the last search for overdue connections. It serves them as a coarse clock.
+	// sweep is the number of the last search for overdue connections. The connections use it as a coarse clock.
+	sweep atomic.Uint64
 
 	mu     sync.Mutex                // mu protects open, byHost and total.
 	open   map[*limitedConn]struct{} // open has all connections, including evicted ones that have not closed yet.
@@ -57,8 +57,8 @@ func newLimitedListener(l net.Listener, max int, timeouts timeouts, log *slog.Lo
 	}
 }
 
-// Accept returns the next connection within the limit. It fails only after Close: other
-// errors, such as a lack of file descriptors, pass, but would end the server.
+// Accept returns the next connection within the limit. It fails only after Close. It retries after other errors, such as a lack
+// of file descriptors, because they are temporary, and returning one would end the server.
 func (l *limitedListener) Accept() (net.Conn, error) {
 	const minDelay, maxDelay = 5 * time.Millisecond, time.Second
 	delay := minDelay
@@ -88,6 +88,7 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 	}
 }
 
+// admit starts to count a connection, and evicts another one if the listener is full. It returns false if it cannot.
 func (l *limitedListener) admit(c *limitedConn) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -101,8 +102,9 @@ func (l *limitedListener) admit(c *limitedConn) bool {
 	return true
 }
 
-// evictFor evicts a connection for a new one of the given host, and reports whether it did. In a flood none may be
-// idle. Then a busy one closes after its answer, as long as only a few are about to. mu is held.
+// evictFor evicts a connection in favour of a new one from the given host, and reports whether it did. In a flood, no connection
+// may be idle. Then evictFor chooses a busy one, which closes after its answer, as long as only a few evicted connections are
+// still open. The caller must hold mu.
 func (l *limitedListener) evictFor(host string) bool {
 	victim, busy := l.findVictim(host)
 	switch {
@@ -118,10 +120,9 @@ func (l *limitedListener) evictFor(host string) bool {
 	return true
 }
 
-// findVictim returns the connection to close for a new one of the given host: of the
-// host with the most connections, the one idle longest. That host must have more than
-// the given one would have. It returns nil if there is no such connection. busy is a
-// connection of that host whose call is being decided.
+// findVictim returns the connection to close in favour of a new one from the given host. It looks at the host with the most
+// connections, which must have more than the given host would have. victim is that host's connection that has been idle longest,
+// and busy is one whose call is being decided. Either may be nil. The caller must hold mu.
 func (l *limitedListener) findVictim(host string) (victim, busy *limitedConn) {
 	greediest, most := "", l.byHost[host]+1
 	for other, n := range l.byHost {
@@ -151,7 +152,7 @@ func (l *limitedListener) findVictim(host string) (victim, busy *limitedConn) {
 	return victim, busy
 }
 
-// forget stops counting a connection. mu is held.
+// forget stops counting a connection against the limit. The caller must hold mu.
 func (l *limitedListener) forget(c *limitedConn) {
 	l.total--
 	if l.byHost[c.host]--; l.byHost[c.host] == 0 {
@@ -174,7 +175,7 @@ func (l *limitedListener) Close() error {
 func (l *limitedListener) closeConnections() {
 	l.mu.Lock()
 	for c := range l.open {
-		abort(c.Conn) // the goroutine that serves it then calls Close
+		abort(c.Conn) // The goroutine that serves the connection then calls Close.
 	}
 	l.mu.Unlock()
 	l.served.Wait()
@@ -188,15 +189,15 @@ func abort(c net.Conn) {
 	c.Close()
 }
 
-// refuse answers that there are too many connections, and closes this one. It never waits
-// for the client: the answer fits into the empty buffer of the socket.
+// refuse answers that there are too many connections, and closes c. It never waits for the client, because the answer fits into
+// the socket's empty buffer.
 func (l *limitedListener) refuse(c net.Conn) {
 	a := (&Problem{Status: http.StatusServiceUnavailable, Detail: "too many connections"}).Answer()
 	l.refused(a.Status)
 	l.log.Warn("too many connections, so new ones are refused; look for a flood, or raise the limit of open files or of memory",
 		"address", l.Addr().String(), "connections", l.max, "peer", c.RemoteAddr().String())
 	if _, secured := c.(*tls.Conn); secured {
-		abort(c) // an answer would have to wait for the handshake
+		abort(c) // An answer would have to wait for the TLS handshake.
 		return
 	}
 	if err := c.SetWriteDeadline(time.Now().Add(time.Second)); err == nil {
@@ -212,8 +213,9 @@ type limitedConn struct {
 	listener *limitedListener
 	host     string
 	state    phaseState
-	evicted  atomic.Bool // evicted says that the connection closes to make room for another. It is set with the listener's mu held.
-	unread   atomic.Bool // unread says that the server has answered a request without reading its end.
+	// evicted is true if the connection must close in favour of another one. It is set with the listener's mu held.
+	evicted atomic.Bool
+	unread  atomic.Bool // unread is true if the server has answered a request without reading its end.
 
 	beginning sync.Once // beginning makes the first Read pass the turnstile for arrivals.
 }

@@ -16,7 +16,7 @@ import (
 
 const namespacePrefix = "/ns/"
 
-// target is the target of a request, as it was sent.
+// target is the target of a request as it was sent, split at the end of its namespace prefix.
 type target struct {
 	hasPrefix bool   // hasPrefix says that the target begins with /ns/.
 	name      []byte // name is the name in the prefix, which may be malformed.
@@ -48,7 +48,8 @@ func (r router) findUnderPrefix(method string, t *target, other router) (e *Endp
 	return e, param, p
 }
 
-// explainLookalike replaces the problem of an unknown path, if that has a prefix only after it is decoded or resolved.
+// explainLookalike replaces the 404 of an unknown path with a 400, if the path has a namespace prefix only after it was decoded
+// or resolved. It returns any other problem unchanged.
 func explainLookalike(p *Problem, resolved []byte) *Problem {
 	if p == nil || p.Status != http.StatusNotFound || !bytes.HasPrefix(resolved, []byte(namespacePrefix)) {
 		return p
@@ -56,8 +57,8 @@ func explainLookalike(p *Problem, resolved []byte) *Problem {
 	return namespaceProblem("the target must begin with exactly /ns/NAME, without a host, dots, doubled slashes or percent-encoding")
 }
 
-// chooseNamespace gives the request the namespace that the prefix names, or else that of the token. If it refuses the prefix,
-// the namespace is that of the token.
+// chooseNamespace sets r.Namespace to the namespace in the prefix, or without a prefix to that of the token. If the prefix is
+// invalid, r.Namespace is that of the token, and ValidateNamespace returns the problem.
 func (r *Request) chooseNamespace(t *target) {
 	confinedTo := r.holder.Namespace
 	r.Namespace = confinedTo
@@ -80,8 +81,8 @@ func (r *Request) refuseNamespace(name, detail string) {
 	r.namespaceProblem = namespaceProblem(detail)
 }
 
-// ValidateNamespace returns a problem if the prefix is malformed, or contradicts the token. Handlers call it themselves,
-// because forward auth must word the answer for its proxy.
+// ValidateNamespace returns a problem if the prefix is malformed, or contradicts the token. Handlers call it themselves, because
+// forward auth must adapt the answer to its proxy.
 func (r *Request) ValidateNamespace() *Problem { return r.namespaceProblem }
 
 func namespaceProblem(detail string) *Problem {

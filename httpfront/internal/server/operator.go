@@ -12,11 +12,11 @@ import (
 	"weir/internal/tokens"
 )
 
-// maxAuthor is the length of an operator's name in bytes.
+// maxAuthor is the most bytes in an operator's name.
 const maxAuthor = 64
 
-// Author returns the author of a change: the name of the request's token, or else the query parameter by, or else
-// the address that has sent the request. Nothing verifies by.
+// Author returns the author of a change: the name of the request's token, or else the query parameter "by", or else the address
+// that has sent the request. The parameter is not verified.
 func (r *Request) Author() string {
 	if r.holder.Name != "" {
 		return r.holder.Name
@@ -28,7 +28,8 @@ func (r *Request) Author() string {
 	return strings.ToValidUTF8(by[:min(len(by), maxAuthor)], "")
 }
 
-// Origin returns who makes the request, and why, for the history. The reason is the query parameter of that name.
+// Origin returns the author and the reason of the request, for the history. The reason is the query parameter "reason". If it is
+// invalid, Origin returns a problem, together with an origin that lacks only the reason.
 func (r *Request) Origin() (history.Origin, *Problem) {
 	o := history.Origin{By: r.Author(), Verified: r.holder.Name != "", Support: r.IsFromSupport()}
 	reason := r.Query("reason")
@@ -48,13 +49,13 @@ func (r *Request) IsOnAdmin() bool {
 	return isAdmin
 }
 
-// IsFromOperator reports whether the request has come to the admin listener, or has the query parameter by. API
-// servers do neither, even if their token has a name.
+// IsFromOperator reports whether the request has come to the admin listener, or has the query parameter "by". Neither is true of
+// an API server's request, even if its token has a name.
 func (r *Request) IsFromOperator() bool {
 	return r.IsOnAdmin() || r.Head != nil && r.Query("by") != ""
 }
 
-// mayBeEmpty are the query parameters for which an empty value means the default.
+// mayBeEmpty lists the query parameters for which an empty value means the default.
 var mayBeEmpty = []string{"after", "by", "name", "reason"}
 
 // ValidateQuery returns a problem if the query of a request to the admin listener is malformed, or has an

@@ -14,7 +14,7 @@ import (
 type Problem struct {
 	Status  int
 	Detail  string
-	Field   string // Field is the path of the wrong member, as in caller.ip. It may be empty.
+	Field   string // Field is the path of the invalid field, as in caller.ip. It may be empty.
 	Headers []Header
 
 	hint string // hint says what to send instead of an unknown field. It may be empty.
@@ -37,7 +37,7 @@ func BadRequest(err error) *Problem {
 	}
 	if errors.Is(err, policy.ErrUnavailable) {
 		p.Status = http.StatusServiceUnavailable
-		p.Field = "namespace" // it tells clients that even a charge may go to another node
+		p.Field = "namespace" // This field shows clients that they may send even a charge to another node.
 	}
 	return p
 }

@@ -9,12 +9,14 @@ import (
 	"weir/internal/timing"
 )
 
-// handleInTurn answers a call of an endpoint that waits in the queue. It returns the request that has the answer's memory.
+// handleInTurn answers a call of an endpoint that uses the node's queue. isFirst is true for the first call on a connection. A
+// call that must wait frees r meanwhile, so handleInTurn also returns the Request that now holds the answer's memory.
 func (s *Server) handleInTurn(e *Endpoint, r *Request, conn *limitedConn, isFirst bool) (Answer, *Request) {
 	conn.state.set(deciding, conn.listener.sweep.Load())
-	defer func() { conn.state.set(reading, conn.listener.sweep.Load()) }() // a pipelined request may follow before any write
+	// Afterwards the phase is reading, because a pipelined request may follow before any write.
+	defer func() { conn.state.set(reading, conn.listener.sweep.Load()) }()
 	stalled := s.config.StoodStill()
-	if isFirst { // it may have arrived long before the connection was accepted
+	if isFirst { // The first call may have arrived long before its connection was accepted.
 		stalled = max(stalled, socket.SinceData(conn.Conn))
 	}
 	call := admission.Call{Host: conn.host, Bytes: len(r.Body), Caller: conn}
@@ -37,7 +39,8 @@ func (s *Server) handleInTurn(e *Endpoint, r *Request, conn *limitedConn, isFirs
 	return a, r
 }
 
-// handleLate answers a call that has waited in the queue, after a stall of this node may have held it up.
+// handleLate answers a call that has waited in the queue. stalled is the time for which the call may have waited even before the
+// node read it, for example during a pause of the process.
 func (s *Server) handleLate(e *Endpoint, r *Request, call admission.Call, stalled time.Duration) Answer {
 	var a Answer
 	s.workers.do(func() {
@@ -49,7 +52,8 @@ func (s *Server) handleLate(e *Endpoint, r *Request, call admission.Call, stalle
 	return a
 }
 
-// park returns a copy of the request that has no more memory than its body needs, and frees the request.
+// park frees a request, and returns a copy that holds only the memory of its body. So thousands of waiting calls take little
+// memory.
 func (s *Server) park(r *Request) Request {
 	parked := *r
 	parked.Body = bytes.Clone(r.Body)
@@ -58,7 +62,7 @@ func (s *Server) park(r *Request) Request {
 	return parked
 }
 
-// resume gives a parked request memory for its answer.
+// resume returns a pooled Request with the content of a parked one, and with buffers for the answer.
 func (s *Server) resume(parked Request) *Request {
 	r := s.requests.Get().(*Request)
 	parked.Scratch, parked.buffer = r.Scratch, r.buffer
@@ -66,7 +70,7 @@ func (s *Server) resume(parked Request) *Request {
 	return r
 }
 
-// free keeps the memory of a request for another one.
+// free returns a request and its buffers to their pools.
 func (s *Server) free(r *Request) {
 	r.Body = nil
 	r.buffer.release(&s.bodies)

@@ -1,6 +1,5 @@
-// Package server serves a table of endpoints over HTTP. Handlers are plain functions from
-// a [Request] to an [Answer]; everything around them happens here: connections and their
-// deadlines, tokens, bodies, and counting the answers.
+// Package server serves a table of endpoints over HTTP. Handlers are plain functions from a [Request] to an [Answer]. The package
+// does everything around them: it manages connections and their deadlines, verifies tokens, reads bodies, and counts the answers.
 //
 // The API listener uses fasthttp, because HTTP costs more than a decision and net/http
 // would add half as much again. The admin listener uses net/http, because pprof and
@@ -18,7 +17,7 @@
 //	the time for a request to the API port    10 s                                    408
 //	the time to read its answer               10 s                                    the connection is closed
 //
-// A node reads 8 KiB of a body before it checks the token.
+// A node reads 8 KiB of a body before it verifies the token.
 //
 // # Web pages
 //
@@ -54,14 +53,14 @@ import (
 type Config struct {
 	Endpoints      []Endpoint
 	Log            *slog.Logger
-	Traces         *traces.Tracer   // of calls to endpoints of RoleDecide; nil: none
-	AdminHosts     []string         // host names of the admin listener, beside its address
-	MaxConnections int              // of the API listener; default 16384
-	IdleTimeout    time.Duration    // of connections; default 2 minutes
-	Tokens         *tokens.Set      // shared with other fronts; default: its own
-	Queue          *admission.Queue // shared with other fronts; default: its own
+	Traces         *traces.Tracer   // Traces traces the calls to endpoints with RoleDecide. It may be nil.
+	AdminHosts     []string         // AdminHosts has the host names that the admin listener accepts besides its address.
+	MaxConnections int              // MaxConnections bounds the API listener. The default is 16,384.
+	IdleTimeout    time.Duration    // IdleTimeout is how long a connection may be idle. The default is 2 minutes.
+	Tokens         *tokens.Set      // Tokens is shared with the node's other fronts. If it is nil, the server creates its own.
+	Queue          *admission.Queue // Queue is shared with the node's other fronts. If it is nil, the server creates its own.
 
-	// StoodStill returns the length of a pause of this process that has just ended, or 0. Default: it never pauses.
+	// StoodStill returns the length of a pause of this process that has just ended, or 0. It may be nil.
 	StoodStill func() time.Duration
 }
 
@@ -107,7 +106,7 @@ func New(config Config) *Server {
 	s := &Server{config: config, answers: map[string]*statusCounts{noEndpoint: new(statusCounts)}}
 	for i := range config.Endpoints {
 		e := &config.Endpoints[i]
-		if s.answers[e.Path] == nil { // otherwise another method has the same path
+		if s.answers[e.Path] == nil { // Endpoints with the same path share their counters.
 			s.answers[e.Path] = new(statusCounts)
 		}
 		e.answers = s.answers[e.Path]
@@ -131,7 +130,8 @@ func (s *Server) Serve(api, admin net.Listener) {
 	callers.arrivals = newTurnstile()
 	callers.departures = newTurnstile()
 	callers.drops = newTurnstile()
-	operators := newLimitedListener(admin, min(maxAdminConnections, socket.MaxFiles()/16), timeouts{}, s.config.Log, refused) // net/http has deadlines
+	// The admin listener needs no timeouts here, because net/http sets its own deadlines.
+	operators := newLimitedListener(admin, min(maxAdminConnections, socket.MaxFiles()/16), timeouts{}, s.config.Log, refused)
 	s.listeners = []*limitedListener{callers, operators}
 	watching, stop := context.WithCancel(context.Background())
 	s.stopWatch = stop
@@ -171,7 +171,7 @@ func (s *Server) close(ctx context.Context) error {
 	s.Drain()
 	var err error
 	for _, l := range s.listeners {
-		err = errors.Join(err, l.Close()) // fasthttp closes a listener only after it began to serve it
+		err = errors.Join(err, l.Close()) // fasthttp closes a listener only after it has begun to serve it.
 	}
 	ctx, cancel := context.WithTimeout(ctx, closeTimeout)
 	defer cancel()
@@ -194,7 +194,7 @@ func (s *Server) close(ctx context.Context) error {
 	return nil
 }
 
-// count counts an answer of the endpoint, which is nil if none was found.
+// count counts an answer with the given status. e is nil if the request matched no endpoint.
 func (s *Server) count(e *Endpoint, status int) {
 	answers := s.answers[noEndpoint]
 	if e != nil {
@@ -215,8 +215,7 @@ func (s *Server) VisitAnswers(visit func(endpoint string, status int, count uint
 	}
 }
 
-// Guard calls a handler. If it panics, the answer is a problem: a fault in weir must end
-// one request, not the node.
+// Guard calls a handler, and answers with status 500 if it panics. A bug in weir must end only one request, not the node.
 func Guard(log *slog.Logger, endpoint string, handle func(*Request) Answer, r *Request) (a Answer) {
 	defer func() {
 		if recover() != nil {

@@ -8,7 +8,8 @@ import (
 	"weir/internal/tokens"
 )
 
-// authorize returns the holder of the caller's token, or a problem if that does not allow the endpoint.
+// authorize returns the holder of the caller's token. It returns a problem if the token does not allow the endpoint on that
+// listener.
 func (s *Server) authorize(e *Endpoint, on Listener, authorization []byte, peer fmt.Stringer) (tokens.Holder, *Problem) {
 	holder, err := s.config.Tokens.Identify(authorization, e.Role.String())
 	if err == nil {
@@ -32,7 +33,7 @@ func (s *Server) authorize(e *Endpoint, on Listener, authorization []byte, peer 
 	return holder, &Problem{Status: http.StatusUnauthorized, Detail: err.Error(), Headers: []Header{{"WWW-Authenticate", `Bearer realm="weir"`}}}
 }
 
-// peer is a remote address as net/http has it.
+// peer makes net/http's remote address a fmt.Stringer.
 type peer string
 
 func (p peer) String() string { return string(p) }

@@ -9,13 +9,14 @@ import (
 	"weir/internal/socket"
 )
 
-// turnstile lets a crowd of goroutines go on in groups, with a pause after each.
+// turnstile paces a burst of goroutines. It lets them pass in groups, with a pause after each group.
 //
-// Opening a connection, closing it and dropping a call wait for no peer. When thousands do so at once, Go's
+// Opening a connection, closing it and dropping a call never wait for a peer. When thousands of goroutines do so at once, Go's
 // scheduler puts heartbeats and the answers of peers behind all of them, and the node seems to hang.
 type turnstile struct {
 	group int // group is the total weight that may pass between two pauses.
-	// hostQueues makes hosts take turns. A hash of the host chooses a line, which is full while its first goroutine waits for its turn.
+	// hostQueues makes hosts take turns. A hash of the host chooses one of these semaphores, and only the goroutine that holds it
+	// competes for turn.
 	hostQueues [64]chan struct{}
 
 	turn   chan struct{} // turn is full while a goroutine passes. It guards the fields below.
@@ -26,9 +27,9 @@ type turnstile struct {
 const (
 	groupPerCPU = 8
 	groupPause  = time.Millisecond
-	crowdTime   = 50 * time.Millisecond // a group that took longer is no crowd
+	crowdTime   = 50 * time.Millisecond // A group that took longer than this to fill is no burst, and needs no pause.
 
-	handshakeWeight = 8 // a TLS handshake takes about as long as so many plain connections
+	handshakeWeight = 8 // A TLS handshake takes about as long as so many plain connections.
 )
 
 func newTurnstile() *turnstile {
@@ -39,7 +40,8 @@ func newTurnstile() *turnstile {
 	return t
 }
 
-// pass returns when work that counts for so many goroutines may go on. Hosts take turns. A nil turnstile is open.
+// pass blocks until the caller may continue with work that counts for weight goroutines. Hosts take turns. A nil turnstile never
+// blocks.
 func (t *turnstile) pass(host string, weight int) {
 	if t == nil {
 		return
@@ -61,7 +63,7 @@ func (t *turnstile) pass(host string, weight int) {
 	t.passed += weight
 }
 
-// begin waits for the first bytes of the connection, and then for its turn.
+// begin waits for the first bytes of the connection, and then passes the turnstile for arrivals.
 func (c *limitedConn) begin() {
 	weight := 1
 	if _, secured := c.Conn.(*tls.Conn); secured {

@@ -2,10 +2,11 @@ package server
 
 import "sync"
 
-// workers decide the calls that have waited in the queue. A decision needs a deep stack. In a flood, thousands of
-// connections would each grow one, which the collector shrinks again while they wait. Workers keep theirs.
+// workers is a pool of goroutines that decide the calls which have waited in the queue. A decision needs a deep stack. In a
+// flood, thousands of connections would each grow one, and the garbage collector would shrink it again while they wait. A worker
+// keeps its stack.
 //
-// The queue bounds their number. They end when none has work.
+// The queue bounds the number of workers. All of them exit when none is busy.
 type workers struct {
 	mu   sync.Mutex
 	busy int      // busy counts the workers that have a call. mu protects it and idle.
@@ -17,7 +18,7 @@ type worker struct {
 	done chan struct{}
 }
 
-// do returns when a worker has called f.
+// do runs f on a worker, and waits for it to return.
 func (p *workers) do(f func()) {
 	w := p.get()
 	w.work <- f
