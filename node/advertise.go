@@ -11,9 +11,10 @@ import (
 	"weir/ring"
 )
 
-// resolveAdvertise looks up the advertised host, once. Other nodes get its address for gossip and for calls, so they
-// need neither DNS nor this machine's /etc/hosts. The name remains in the default name of the node, and in the addresses
-// for HTTP, whose certificates may have only that. A network is replaced by this machine's address in it.
+// resolveAdvertise looks up the advertised host once, at the start. Other nodes get its IP address for gossip and for calls, so
+// they need neither DNS nor this machine's /etc/hosts. The host name remains in the node's default name, and in the addresses for
+// HTTP, whose certificates may have only that name. If Config.Advertise is a network, this machine's address in that network
+// replaces it.
 func (n *Node) resolveAdvertise(ctx context.Context) (err error) {
 	if network, notNetwork := netip.ParsePrefix(n.config.Advertise); notNetwork == nil {
 		own, err := hosts.Own()
@@ -46,8 +47,8 @@ func (n *Node) gossipIP() net.IP {
 	return hosts.Choose(n.ips, n.config.Gossip).AsSlice()
 }
 
-// rpcAddress returns ip:port at which other nodes call this one. A name for loopback stays, because other machines may
-// know a better address for it.
+// rpcAddress returns the ip:port at which other nodes call this one. A host name that resolves to loopback here is kept as a
+// name, because other machines may resolve it to a better address.
 func (n *Node) rpcAddress(l net.Listener) string {
 	if len(n.ips) == 0 {
 		return advertised("", l)
@@ -59,7 +60,7 @@ func (n *Node) rpcAddress(l net.Listener) string {
 	return advertised(ip.String(), l)
 }
 
-// joinError returns the error of a failed join, with the field to change.
+// joinError converts the error of a failed join to a ConfigError, which names the field to change.
 func (n *Node) joinError(err error) error {
 	host := n.config.Advertise
 	_, notIP := netip.ParseAddr(host)

@@ -5,7 +5,7 @@ import (
 	"math"
 )
 
-// describeApproximation returns the text of the fault that the node estimates, or "" if it does not.
+// describeApproximation returns the text of the fault of a node that has approximate counts, or "" if it has none.
 func (n *Node) describeApproximation() string {
 	wrong := n.cluster.SketchErrors()
 	if n.cluster.Room().Sketch().Bytes() == 0 && wrong.Exhausted == 0 {

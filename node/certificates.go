@@ -15,17 +15,17 @@ import (
 	"weir/internal/socket"
 )
 
-// certificates hold the node's own certificate and the authorities that it trusts. A reload
-// replaces both for new connections. A nil *certificates stands for plain TCP.
+// certificates holds the node's own certificate and the CAs that it trusts. A reload replaces both for new connections. A nil
+// *certificates means plain TCP.
 type certificates struct {
 	member  string // member is the URI that the certificate of every member of the cluster has.
 	current atomic.Pointer[material]
 }
 
-// material is the content of the certificate files.
+// material is the parsed content of the certificate, key and CA files.
 type material struct {
 	own      tls.Certificate
-	ca       *x509.CertPool // ca has the authorities of the nodes' certificates. It is nil if the nodes use plain TCP among themselves.
+	ca       *x509.CertPool // ca has the CAs of the nodes' certificates. It is nil if the nodes use plain TCP among themselves.
 	expiries expiries
 }
 
@@ -41,8 +41,8 @@ func newCertificates(cluster string, m *material) *certificates {
 	return c
 }
 
-// parseMaterial parses PEM files, of which ca may be nil. If there are authorities, it also
-// checks that other nodes will accept the certificate.
+// parseMaterial parses the PEM files. ca may be nil. Otherwise parseMaterial also verifies that other nodes will accept the
+// certificate.
 func parseMaterial(cert, key, ca []byte, cluster string, now time.Time) (*material, error) {
 	own, err := tls.X509KeyPair(cert, key)
 	switch {
@@ -77,8 +77,7 @@ func parseMaterial(cert, key, ca []byte, cluster string, now time.Time) (*materi
 	return &material{own, pool, expiriesOf(chain, authorities)}, nil
 }
 
-// verifyMember checks that a certificate belongs to a member of the cluster. It returns the authorities
-// that vouch for it.
+// verifyMember returns an error unless a certificate belongs to a member of the cluster. It returns the CAs that vouch for it.
 func verifyMember(chain []*x509.Certificate, ca *x509.CertPool, uri string, usage x509.ExtKeyUsage) (authorities []*x509.Certificate, err error) {
 	if len(chain) == 0 {
 		return nil, errors.New("no certificate")
@@ -149,8 +148,8 @@ func (c *certificates) dialer() func(ctx context.Context, address string) (net.C
 	}
 }
 
-// mutual returns the configuration for a connection between two nodes, as of now. Both verify
-// that the other one is a member. Host names do not matter, so the usual verification is off.
+// mutual returns the configuration for a connection between two nodes, with the current certificates. Each node verifies that the
+// other one is a member. Host names do not matter, so VerifyConnection replaces the usual verification.
 func (c *certificates) mutual(peer x509.ExtKeyUsage) *tls.Config {
 	m := c.current.Load()
 	return &tls.Config{
@@ -158,7 +157,7 @@ func (c *certificates) mutual(peer x509.ExtKeyUsage) *tls.Config {
 		Certificates:           []tls.Certificate{m.own},
 		ClientAuth:             tls.RequireAnyClientCert,
 		InsecureSkipVerify:     true,
-		SessionTicketsDisabled: true, // a resumed session would skip the exchange of certificates
+		SessionTicketsDisabled: true, // A resumed session would skip the exchange of certificates.
 		VerifyConnection: func(s tls.ConnectionState) error {
 			_, err := verifyMember(s.PeerCertificates, m.ca, c.member, peer)
 			return err

@@ -8,8 +8,8 @@ import (
 	"weir/internal/faults"
 )
 
-// maxClockDifference is how much wall clocks may differ. Clocks set by NTP differ by milliseconds, and
-// callers see whole seconds, in X-RateLimit-Reset.
+// maxClockDifference is how much the nodes' wall clocks may differ without a fault. Clocks set by NTP differ by milliseconds, and
+// callers see only whole seconds, in X-RateLimit-Reset.
 const maxClockDifference = 2 * time.Second
 
 // checkClock reports a fault while the wall clock of this node differs from most of the others.
@@ -20,7 +20,7 @@ func (n *Node) checkClock(ctx context.Context) {
 	clocks := n.cluster.Clocks(answers)
 	received := n.config.Now()
 	if ctx.Err() != nil {
-		return // the node stops
+		return // The node is stopping.
 	}
 	var behind []time.Duration
 	for _, clock := range clocks {
@@ -28,13 +28,13 @@ func (n *Node) checkClock(ctx context.Context) {
 	}
 	allowed := maxClockDifference
 	if n.cluster.Faults().Has(faults.Clock) {
-		allowed /= 2 // so that the fault does not come and go
+		allowed /= 2 // A lower bound for ending the fault keeps it from flapping.
 	}
 	n.setVaryingFault(faults.Clock, describeClock(behind, allowed))
 }
 
-// behindClock returns the least time by which the own clock is behind that of a peer, which read its
-// clock between sent and received. It is negative if the own clock is ahead.
+// behindClock returns the least time by which this node's clock is behind a peer's. The peer has read its clock between sent and
+// received. The result is negative if this node's clock is ahead.
 func behindClock(peer, sent, received time.Time) time.Duration {
 	switch {
 	case peer.After(received):
@@ -45,15 +45,15 @@ func behindClock(peer, sent, received time.Time) time.Duration {
 	return 0
 }
 
-// describeClock returns the text of the fault of a clock that is behind those of the other members by
-// these times, or "" if at least half of them differ by no more than is allowed. So of three nodes only the
-// one with the wrong clock reports it. Of two nodes both do.
+// describeClock returns the text of the clock's fault. behind has the time by which this node's clock is behind each other
+// member's. There is a fault only if more than half of them exceed allowed in the same direction. So of three nodes, only the one
+// with the wrong clock reports it. Of two nodes, both do.
 func describeClock(behind []time.Duration, allowed time.Duration) string {
 	if len(behind) == 0 {
 		return ""
 	}
 	slices.Sort(behind)
-	least, most := behind[(len(behind)-1)/2], behind[len(behind)/2] // equal if the number is odd
+	least, most := behind[(len(behind)-1)/2], behind[len(behind)/2] // These two medians are equal if the number is odd.
 	var difference string
 	switch {
 	case least > allowed:

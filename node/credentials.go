@@ -10,13 +10,13 @@ import (
 	"weir/policy/file"
 )
 
-// CredentialFiles are paths of files. An empty path means that there is no such file.
+// CredentialFiles has the paths of a node's secrets, tokens and certificates. An empty path means that there is no such file.
 type CredentialFiles struct {
 	Secret      string // Secret is the file that all nodes of a cluster share. [NewSecret] returns the text for a new one.
 	Tokens      string // Tokens has the tokens of callers. The front defines the format.
 	Certificate string // Certificate is in PEM. If it is given, the listeners for HTTP and admin use TLS.
 	Key         string // Key is the key of the certificate, in PEM.
-	CA          string // CA has the authorities of the nodes' certificates, in PEM. If it is given, the nodes use TLS among themselves.
+	CA          string // CA has the CAs of the nodes' certificates, in PEM. If it is given, the nodes use TLS among themselves.
 
 	WebhookSecret string // WebhookSecret has the secrets that sign webhooks, with a whsec_ secret on each line.
 }
@@ -28,8 +28,8 @@ func (f CredentialFiles) paths() map[string]string {
 	}
 }
 
-// parseCredentials returns the secret and the certificates, nil for those that are not configured.
-// The front parses the tokens. Errors name the line and never quote a secret.
+// parseCredentials returns the secret and the certificates. Each is nil if it is not configured. The front parses the tokens.
+// Errors name the line, and never quote a secret.
 func parseCredentials(c map[string][]byte, cluster string, now time.Time) (s *secret, m *material, err error) {
 	switch {
 	case c["certificate"] != nil && c["key"] == nil:

@@ -9,7 +9,7 @@ import (
 	"weir/internal/faults"
 )
 
-// maxLeadTime is how long before its end a long-lived certificate counts as a fault.
+// maxLeadTime is how long before its expiry a long-lived certificate counts as a fault.
 const maxLeadTime = 14 * 24 * time.Hour
 
 // utc is the format of instants in texts for operators.
@@ -19,20 +19,21 @@ const utc = "2006-01-02 15:04:05 UTC"
 type expiry struct {
 	at        time.Time
 	leadTime  time.Duration // leadTime is how long before the end the node begins to report a fault.
-	authority bool          // authority is true for an authority in the CA file, and false for a certificate in the node's own chain.
+	authority bool          // authority is true for a certificate in the CA file, and false for one in the node's own chain.
 }
 
-// expiryOf gives a short-lived certificate a sixth of its lifetime as notice, so that a regular renewal comes before the fault.
+// expiryOf returns the expiry of a certificate. A short-lived certificate gets a sixth of its lifetime as lead time, so that its
+// regular renewal comes before the fault.
 func expiryOf(c *x509.Certificate, authority bool) expiry {
 	lifetime := c.NotAfter.Sub(c.NotBefore)
 	return expiry{at: c.NotAfter, leadTime: min(maxLeadTime, lifetime/6), authority: authority}
 }
 
-// expiries is never empty, and is sorted by time. At the first one, others begin to refuse the certificate of this node.
+// expiries is never empty, and is sorted by time. At the first expiry, other machines begin to refuse this node's certificate.
 type expiries []expiry
 
-// expiriesOf returns the expiries of a certificate with its chain. The authorities are those that verified
-// it, and the last of them counts: a file has an old and a new one while they are exchanged.
+// expiriesOf returns the expiries of a certificate's chain, and of the CAs that have verified it. Only the CA that expires last
+// counts, because the file has both an old and a new CA during a rotation.
 func expiriesOf(chain, authorities []*x509.Certificate) (all expiries) {
 	for _, c := range chain {
 		all = append(all, expiryOf(c, false))
@@ -72,8 +73,7 @@ func (e expiry) describe(files CredentialFiles, now time.Time) string {
 	return fmt.Sprintf("has a certificate that expired at %s, so new TLS connections to it fail, and it does not start again. Replace %s; the node loads it within seconds", at, files.Certificate)
 }
 
-// CertificateExpiry returns when others begin to refuse the certificate of this node, or zero without
-// TLS.
+// CertificateExpiry returns when other machines begin to refuse this node's certificate, or zero without TLS.
 func (n *Node) CertificateExpiry() time.Time {
 	if n.certificates == nil {
 		return time.Time{}

@@ -12,8 +12,7 @@ import (
 	"weir/ring"
 )
 
-// setFault reports a fault, or mends it if the text is empty. It logs every change, and nothing if all
-// is as before.
+// setFault reports a fault, or clears it if the text is empty. It logs each change of the text.
 func (n *Node) setFault(kind faults.Kind, text string) {
 	board := n.cluster.Faults()
 	switch {
@@ -26,7 +25,7 @@ func (n *Node) setFault(kind faults.Kind, text string) {
 	}
 }
 
-// setVaryingFault is setFault for a text that may change every time. The log has only the first one.
+// setVaryingFault is setFault for a text that may change at each call. It logs only the first text.
 func (n *Node) setVaryingFault(kind faults.Kind, text string) {
 	if text != "" && n.cluster.Faults().Has(kind) {
 		n.cluster.Faults().Report(kind, text, n.config.Now())
@@ -40,7 +39,7 @@ func joinFaults(texts ...string) string {
 	return strings.Join(slices.DeleteFunc(slices.Clone(texts), func(text string) bool { return text == "" }), ". It also ")
 }
 
-// reportFault puts a fault on the board and logs it. The text continues the name of the node.
+// reportFault puts a fault on the board and logs it. The text is a sentence without its subject, which is the node.
 func (n *Node) reportFault(kind faults.Kind, text string) {
 	n.cluster.Faults().Report(kind, text, n.config.Now())
 	n.config.Log.Error("this node "+text, "fault", kind)
@@ -67,8 +66,8 @@ func (n *Node) checkFaults(ctx context.Context) {
 	n.checkPeriods()
 }
 
-// checkDismissible updates the faults about lost records and replaced quotas, which weir dismiss ends. Before the node has the
-// records of its peers, it cannot know whether they supply lost ones, or have a dismissal.
+// checkDismissible updates the faults about lost records and replaced quotas, which weir dismiss ends. It does nothing before the
+// node is ready: the peers' records may still supply the lost ones, or contain a dismissal.
 func (n *Node) checkDismissible() {
 	if n.isReady.Load() {
 		n.storage.checkLostRecords(n.limiter.Engine().LacksRecords())
@@ -76,7 +75,8 @@ func (n *Node) checkDismissible() {
 	}
 }
 
-// overloaded is true while calls wait long in the front's queue, and a little longer, so that it does not flap.
+// overloaded reports whether calls wait long in the front's queue. It stays true a little longer, so that the fault does not
+// flap.
 func (n *Node) overloaded() bool { return n.front.Overloaded(timing.OverloadedFor) }
 
 func (n *Node) checkLoad() {
@@ -87,7 +87,8 @@ func (n *Node) checkLoad() {
 	n.setFault(faults.Overloaded, text)
 }
 
-// checkNamespaces reports a fault while calls reach no namespace. Callers choose a part of its text, so the log has only the first.
+// checkNamespaces reports a fault while calls reach no namespace. Callers control a part of the fault's text, so only the first
+// text is logged.
 func (n *Node) checkNamespaces() {
 	text := ""
 	if mistakes := n.limiter.Engine().Misdirected(); len(mistakes) > 0 {
@@ -97,7 +98,7 @@ func (n *Node) checkNamespaces() {
 	n.setVaryingFault(faults.Namespace, text)
 }
 
-// checkPeriods warns once of long periods that callers bring along.
+// checkPeriods warns once if callers of /v1/check use long periods, whose counts need a snapshot.
 func (n *Node) checkPeriods() {
 	if n.limiter.ChecksLongPeriods() {
 		n.warnedOfLongPeriods.Do(func() { n.askForSnapshots("of /v1/check") })

@@ -13,20 +13,21 @@ import (
 	"weir/policy/file"
 )
 
-// readTimeout is how long a node waits for a file that it has read before. weir reload waits a second longer.
+// readTimeout is how long a reload waits for a file. The command weir reload waits a second longer.
 const readTimeout = 4 * time.Second
 
 var errStopping = errors.New("this node stops")
 
-// background runs a call that may hang for ever, as on a mount whose server is gone. No such call can be canceled, so only
-// one runs at a time. It is not safe for concurrent use.
+// background runs a call that may hang for ever, such as a read on a mount whose server is gone. Such a call cannot be canceled,
+// so background runs only one at a time. It is not safe for concurrent use.
 type background[T any] struct {
-	latest  T      // latest is the latest result that begin or get has received. The owner may set an initial one.
-	pending chan T // pending delivers the result of the last call. It is nil unless that call runs, or its result waits.
-	late    bool   // late is true if a call has timed out, and none has ended in time since.
+	latest T // latest is the latest result that begin or get has received. The owner may set an initial one.
+	// pending delivers the result of the last call. It is nil once get has received that result, and before the first call.
+	pending chan T
+	late    bool // late is true if a call has timed out, and none has ended in time since.
 }
 
-// begin starts the call, unless the last one still runs. It reports whether it did.
+// begin starts the call unless the last one is still running, and reports whether it has started it.
 func (b *background[T]) begin(call func() T) bool {
 	if b.pending != nil {
 		select {
@@ -41,7 +42,8 @@ func (b *background[T]) begin(call func() T) bool {
 	return true
 }
 
-// get returns the result of the call, or the latest one if it takes longer than readTimeout or the context.
+// get runs the call and returns its result. It returns the latest earlier result instead if an earlier call is still running, if
+// this one takes longer than readTimeout, or if the context ends.
 func (b *background[T]) get(ctx context.Context, call func() T) T {
 	if ctx.Err() != nil || !b.begin(call) {
 		return b.latest
@@ -73,18 +75,19 @@ type source struct {
 	background[reading]
 }
 
-// fileSet reads the files of a reloader, whose lock protects it, and keeps their fault. A file that hangs counts as unchanged.
+// fileSet reads the files of a reloader, and maintains their fault. A file whose read hangs counts as unchanged. The reloader's
+// lock protects the set.
 type fileSet struct {
 	node    *Node
 	kind    faults.Kind
 	sources []*source
 
-	// hanging and refusal are the parts of the fault's text, about files that do not answer and about missing or invalid ones.
-	// Each is empty while the node reports no such files.
+	// hanging and refusal are the two parts of the fault's text. hanging is about files whose read has timed out, and refusal
+	// about missing or invalid files. Each is empty while the node reports no such files.
 	hanging, refusal string
 }
 
-// add adds a source with its content at the start, unless the path is empty.
+// add adds a source, unless its path is empty. current is its content at the start.
 func (s *fileSet) add(path string, current map[string][]byte, read func() (map[string][]byte, error)) *source {
 	return s.addSource(path, reading{files: current}, func() reading {
 		files, err := read()
@@ -92,7 +95,7 @@ func (s *fileSet) add(path string, current map[string][]byte, read func() (map[s
 	})
 }
 
-// addSource is add for any reading. It returns the source, which stays empty if the path is.
+// addSource is add for a function that returns a whole reading. If the path is empty, the source that it returns is never read.
 func (s *fileSet) addSource(path string, current reading, read func() reading) *source {
 	from := &source{path, read, background[reading]{latest: current}}
 	if path != "" {
@@ -122,7 +125,7 @@ func (s *fileSet) read() (map[string][]byte, error) {
 	return all, nil
 }
 
-// checkHanging reports a fault while files do not answer in time.
+// checkHanging reports a fault while reads of some files time out.
 func (s *fileSet) checkHanging() {
 	var paths []string
 	for _, from := range s.sources {
@@ -141,7 +144,7 @@ func (s *fileSet) checkHanging() {
 	}
 }
 
-// stale returns an error if the last read has returned an earlier content of some file. The set may be nil.
+// stale returns an error if the last read has timed out for some file, and so has returned earlier content. s may be nil.
 func (s *fileSet) stale() error {
 	if s == nil || s.hanging == "" {
 		return nil
@@ -155,7 +158,7 @@ func (s *fileSet) refuse(text string) {
 	s.node.reportFault(s.kind, joinFaults(s.hanging, s.refusal))
 }
 
-// accept ends the fault of refuse.
+// accept clears the fault that refuse has reported.
 func (s *fileSet) accept() {
 	s.refusal = ""
 	s.node.setFault(s.kind, s.hanging)

@@ -21,10 +21,11 @@ type Front interface {
 
 	// ValidatePolicy returns an error if the front cannot work with a policy.
 	ValidatePolicy(*policy.Policy) error
-	// Overloaded reports whether a call has waited long for its turn, within that time before now.
+	// Overloaded reports whether a call has waited long for its turn, within the given time before now.
 	Overloaded(within time.Duration) bool
 
-	Drain() // continues to answer, but reports that the node is not ready
+	// Drain makes the front report that the node is not ready. The front continues to answer.
+	Drain()
 	Close(ctx context.Context) error
 }
 

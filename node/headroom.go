@@ -14,22 +14,23 @@ import (
 // returnsWithin is how long a member that has left counts as missing. After that it counts as removed.
 const returnsWithin = 10 * time.Minute
 
-// absenceTracker notices missing members. A view alone cannot, because it does not list those that have left.
+// absenceTracker notices missing members. A view alone does not show them, because it no longer lists the members that have left.
 type absenceTracker struct {
 	mu         sync.Mutex // mu protects boots and completeAt.
-	boots      []uint64   // boots has the Boot of each member that was active at the last look that found no member missing.
+	boots      []uint64   // boots has the Boot of each member that was active when misses last found no member missing.
 	completeAt time.Time  // completeAt is when boots was last set, by Config.Now.
 
 	departed atomic.Bool // departed is true if a member in boots has left or restarted since the last review.
 }
 
-// review reports whether a member is missing, or has restarted since the previous call.
+// review reports whether a member is missing, or has left or restarted since the previous call.
 func (a *absenceTracker) review(view *ring.View, now time.Time) (missing bool) {
 	missing = a.misses(view, now)
 	return a.departed.Swap(false) || missing
 }
 
-// misses reports whether a member is missing now.
+// misses reports whether a member is missing now: one has failed or is leaving, or fewer members are active than before. After
+// returnsWithin, it accepts the smaller cluster as complete.
 func (a *absenceTracker) misses(view *ring.View, now time.Time) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -58,8 +59,8 @@ type forecast struct {
 	growth float64
 }
 
-// checkHeadroom reports a fault if the stop of another member would bring this node near a bound of its capacity.
-// While partitions move, its counts do not show its share, so the fault stays as it is.
+// checkHeadroom reports a fault if the stop of another member would bring this node near a bound of its capacity. While
+// partitions move, the node's counts do not reflect the partitions assigned to it, so the fault stays as it is.
 func (n *Node) checkHeadroom(view *ring.View) {
 	if !n.cluster.Settled(view) {
 		return
@@ -78,8 +79,8 @@ func (n *Node) checkHeadroom(view *ring.View) {
 	n.setFault(faults.NoHeadroom, text)
 }
 
-// growthWithoutOne returns the greatest factor by which the stop of one member multiplies the partitions of the named
-// one, replicas included. It is 1 for a member without partitions, which has no counts to estimate from.
+// growthWithoutOne returns the greatest factor by which the stop of one member would multiply the named member's partitions,
+// replicas included. It returns 1 for a member without partitions, which has no counts to extrapolate from.
 func growthWithoutOne(view *ring.View, name string, replicas int) float64 {
 	partitionsIn := func(v *ring.View) int { return v.Owned(name) + replicas*v.ReplicasAt(name) }
 	most := partitionsIn(view)
@@ -92,8 +93,8 @@ func growthWithoutOne(view *ring.View, name string, replicas int) float64 {
 	return float64(most) / float64(partitionsIn(view))
 }
 
-// nearsBound reports whether so many times the room's counts reach nine tenths of a bound at which it is crowded, or turns
-// new ones away. It assumes long windows, whose bounds are the lowest; see [shard.Room].
+// nearsBound reports whether the node's counts, multiplied by growth, would reach nine tenths of a bound at which the node is
+// crowded or turns new counts away. It assumes long windows, whose bounds are the lowest. [shard.Room] defines the bounds.
 func nearsBound(room *shard.Room, growth float64) bool {
 	nears := func(counts int64, sixteenths float64) bool {
 		return room.Capacity() > 0 && float64(counts)*growth >= 0.9*float64(room.Capacity())*sixteenths/16

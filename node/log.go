@@ -13,11 +13,10 @@ func throttled(log *slog.Logger) *slog.Logger {
 	return slog.New(&throttle{Handler: log.Handler(), counts: new(lineCounts)})
 }
 
-// throttle logs each warning and error once a minute. Messages are constants, so only the nodes, buckets and
-// hosts that they are about multiply them: a line counts for the name in the attribute "node" or "bucket", or
-// for the host in "peer". Lines at level info are left out only if they name a peer, because
-// strangers can cause them. The attribute "left_out" says how many lines like this one the minute
-// before left out.
+// throttle is a handler that logs each distinct warning and error at most once a minute. Two lines are the same if they have the
+// same message and subject. Messages are constants, and the subject is the attribute "node" or "bucket", or the host in "peer".
+// Lines at level info are throttled only if they name a peer, because unauthenticated clients can cause those. The attribute
+// "left_out" has the number of such lines that were left out in the previous minute.
 type throttle struct {
 	slog.Handler
 	counts *lineCounts
@@ -26,27 +25,29 @@ type throttle struct {
 
 const (
 	throttleFor = time.Minute
-	maxLineKeys = 256 // in a minute; beyond it, all other hosts count as one
+	maxLineKeys = 256 // distinct lines in a minute; beyond that, all further subjects count as one
 )
 
 // subject is the node, bucket or host that a line is about.
 type subject struct {
 	name string
-	peer bool // peer is true if name is the host of a peer, which may be a stranger.
+	peer bool // peer is true if name is the host of a peer, which may be unauthenticated.
 }
 
+// lineKey identifies the lines that count as the same: name is the name of their subject.
 type lineKey struct{ message, name string }
 
-// lineCounts counts the lines of this minute and of the last one with any.
+// lineCounts counts the lines of this minute, and of the last earlier minute that had any.
 type lineCounts struct {
 	mu    sync.Mutex // mu protects the other fields.
-	since time.Time  // since is when the current minute began, by the times of the log's records.
+	since time.Time  // since is when the current minute began, by the times of the log's lines.
 	// lines has the counts of the current minute. before has those of the last minute with any lines, which may be long ago.
 	// Both include the lines that were left out.
 	lines, before map[lineKey]int
 }
 
-// count counts a line. It reports whether to log it, and how many like it were left out before.
+// count counts a line. first is true if the line should be logged. leftOut is the number of equal lines that were left out in the
+// previous minute.
 func (r *lineCounts) count(o lineKey, now time.Time) (leftOut int, first bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -80,8 +81,7 @@ func (t *throttle) Handle(ctx context.Context, r slog.Record) error {
 	return t.Handler.Handle(ctx, r)
 }
 
-// or returns the subject that the attribute names, or else s. The port of a peer differs for each
-// connection, so it does not count.
+// or returns the subject that the attribute names, or else s. It ignores a peer's port, which differs for each connection.
 func (s subject) or(a slog.Attr) subject {
 	switch a.Key {
 	case "node", "bucket":

@@ -12,8 +12,8 @@ import (
 	"weir/ring"
 )
 
-// checkMembers reports a fault while this node sees no other member, fewer than it expects, or none that it can call.
-// It also does while no member can call this node.
+// checkMembers reports a fault while this node sees no other member, sees fewer than it expects for its start, or can call none
+// of them. It also reports one while no member can call this node.
 func (n *Node) checkMembers() {
 	if n.cluster.Alone() && slices.Contains(n.cluster.Status().OneWay, n.self.Name) {
 		n.setFault(faults.Alone, describeUnreached(n.self))
@@ -60,7 +60,8 @@ func (n *Node) describeMembers() string {
 	return ""
 }
 
-// describeCutOff returns the fault of a running node that can call none of the other members. It names one as an example.
+// describeCutOff returns the fault of a running node that can call none of the other members. The text names one member as an
+// example.
 func describeCutOff(self ring.Member, members []ring.Member) string {
 	text := "finds other members but can call none, so limits may be too high. A firewall probably blocks the --rpc port. " +
 		"Open " + self.RPC + " to all nodes"
@@ -82,10 +83,10 @@ func describeUnreachable(errs map[string]string, others int) string {
 		"Open the --rpc port of all nodes, and use TLS on all of them or on none", errs[first])
 }
 
-// maxJoinErrors limits the length of a fault.
+// maxJoinErrors is the most errors of seeds that the text of a fault lists.
 const maxJoinErrors = 3
 
-// describeSearch adds to a fault why the node does not find other members, and what to check.
+// describeSearch appends to the text of a fault why the node finds no other members, and what the operator should check.
 func describeSearch(fault, gossip string, errs []*ring.JoinError) string {
 	var reasons []string
 	for _, err := range errs[:min(len(errs), maxJoinErrors)] {

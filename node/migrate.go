@@ -13,8 +13,9 @@ import (
 	"weir/internal/storage/statefiles"
 )
 
-// moveSideFiles moves the files that releases up to 0.9 kept beside a link to the link's target. It does nothing if the
-// configured snapshot is no link. After a crash, the next start completes the move.
+// moveSideFiles migrates the files of a snapshot whose path is a symbolic link. Releases up to 0.9 kept the change log and the
+// records beside the link, and they now belong beside its target. moveSideFiles does nothing if the path is no link. After a
+// crash, the next start completes the move.
 func (s *storage) moveSideFiles(configured statefiles.Paths, now func() time.Time) error {
 	if configured == s.paths {
 		return nil
@@ -30,7 +31,7 @@ func (s *storage) moveSideFiles(configured statefiles.Paths, now func() time.Tim
 	for _, move := range [][2]string{
 		{configured.Changes, s.paths.Changes},
 		{configured.Records, s.paths.Records},
-		{configured.DamagedChanges, s.paths.DamagedChanges}, // a merge can add a damaged copy, so those come last
+		{configured.DamagedChanges, s.paths.DamagedChanges}, // A merge can add a damaged copy, so these come last.
 		{configured.DamagedRecords, s.paths.DamagedRecords},
 	} {
 		from, to := move[0], move[1]
@@ -42,14 +43,14 @@ func (s *storage) moveSideFiles(configured statefiles.Paths, now func() time.Tim
 		case to == s.paths.Records && !modified(to).IsZero():
 			err = recordfile.Merge(to, from, now)
 		case modified(to).After(modified(from)):
-			continue // two change logs cannot merge, and only the later one can continue the snapshot
+			continue // Two change logs cannot be merged, and only the later one can continue the snapshot.
 		default:
 			err = copyFile(to, from)
 		}
 		if err != nil {
 			return fmt.Errorf("cannot move %s to %s: %w", from, to, err)
 		}
-		_ = os.Remove(from) // if its directory is read-only, the next start finds nothing new in it
+		_ = os.Remove(from) // If this fails in a read-only directory, the next start finds nothing new in the file.
 		s.log.Info("moved a file to the target of the snapshot's link", "from", from, "to", to)
 	}
 	return nil
@@ -74,7 +75,7 @@ func modified(path string) time.Time {
 	return file.ModTime()
 }
 
-// copyFile replaces a file by a copy of another, with its age. They may be on different file systems.
+// copyFile replaces a file with a copy of another, including its modification time. The two may be on different file systems.
 func copyFile(to, from string) error {
 	source, err := os.Open(from)
 	if err != nil {
@@ -85,7 +86,7 @@ func copyFile(to, from string) error {
 		if _, err := io.Copy(f, source); err != nil {
 			return err
 		}
-		_ = os.Chtimes(f.Name(), time.Time{}, modified(from)) // not every volume allows that
+		_ = os.Chtimes(f.Name(), time.Time{}, modified(from)) // Some volumes do not allow this.
 		return nil
 	})
 	return err

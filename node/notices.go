@@ -18,7 +18,8 @@ import (
 )
 
 const (
-	lastDeliveries = 20 * time.Second // the longest time for which a stopping node delivers webhooks that no other has adopted
+	// lastDeliveries is the longest time for which a stopping node delivers the webhooks that no other node has adopted.
+	lastDeliveries = 20 * time.Second
 	dropsShownFor  = time.Hour
 	lateDelivery   = time.Minute
 )
@@ -26,7 +27,8 @@ const (
 // WebhookStats describes the deliveries to Config.Webhook.
 func (n *Node) WebhookStats() webhook.Stats { return n.webhook.Stats() }
 
-// openWebhook starts the sender, if there is a receiver. secretFile is nil if there is none.
+// openWebhook starts the sender if Config.Webhook is set. secretFile is the content of the webhook's secret file, or nil without
+// one.
 func (n *Node) openWebhook(secretFile []byte) error {
 	if n.config.Webhook == "" {
 		if secretFile != nil {
@@ -63,7 +65,7 @@ func parseWebhookSecrets(file []byte) (webhook.Secrets, error) {
 // notify passes an event on to the webhook and to the embedding program. It runs on the path of a request.
 func (n *Node) notify(e limiter.Event) {
 	if n.webhook != nil {
-		body, _ := json.Marshal(struct { // has no value that can fail
+		body, _ := json.Marshal(struct { // No field can fail to encode.
 			Type      string    `json:"type"`
 			Timestamp time.Time `json:"timestamp"`
 			limiter.Event
@@ -76,7 +78,7 @@ func (n *Node) notify(e limiter.Event) {
 	}
 }
 
-// describeEvent returns a notice as a sentence for a chat.
+// describeEvent returns a notice as a sentence for a chat message.
 func describeEvent(e limiter.Event) string {
 	var parts []string
 	for _, name := range slices.Sorted(maps.Keys(e.Key)) {

@@ -21,7 +21,7 @@ func (n *Node) checkOverrides() string {
 	return text
 }
 
-// warnOfOverrides returns the fault of inert overrides as a warning of a reload.
+// warnOfOverrides returns the fault about inert overrides as a warning for a reload, or nil.
 func (n *Node) warnOfOverrides() []file.Problem {
 	if text := n.checkOverrides(); text != "" {
 		return []file.Problem{{Text: "this node " + text}}

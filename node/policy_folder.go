@@ -8,7 +8,8 @@ import (
 )
 
 // steadyReader returns a function that reads a folder of policies. Kubernetes and deploy scripts swap all files at once, and a
-// read during the swap would mix two versions. So after a change it reads again, until two reads agree.
+// read during the swap would mix two versions. So after a change, the function reads again until two reads agree, up to four
+// times.
 func steadyReader(dir string) func() reading {
 	const mostReads = 4
 	var last reading
@@ -33,8 +34,8 @@ func readFolder(dir string) reading {
 	return reading{files: folder.Contents(), folder: folder}
 }
 
-// reviewFolder reports the files of a folder that are not in force at the start, so that the node has its fault before it is
-// ready. If the folder no longer yields the policy in force, the first reload loads it.
+// reviewFolder runs at the start, and reports the files of a folder that are not in force, so that the node shows that fault
+// before it is ready. If the folder no longer yields the policy in force, reviewFolder makes the first reload load it.
 func (r *policyReloader) reviewFolder() {
 	if !r.isFolder {
 		return

@@ -20,12 +20,11 @@ import (
 // checkEvery is how often a node looks for changed files and for faults.
 const checkEvery = 2 * time.Second
 
-// settleTime is how long changed files must stay the same before a node applies them unasked. An editor may write a file in
-// several pieces, and the first ones can be valid by themselves.
+// settleTime is how long changed files must stay the same before a node applies them by itself. An editor may write a file in
+// several pieces, and the first pieces can be valid on their own.
 const settleTime = 250 * time.Millisecond
 
-// reloader applies files again when they change. If one of them is invalid, all of the last valid
-// ones stay in force.
+// reloader applies a set of files again when they change. If one file is invalid, the whole last valid set stays in force.
 type reloader struct {
 	paths  map[string]string // paths has the path of each file by the Field of its ConfigError, for messages.
 	read   func() (files map[string][]byte, err error)
@@ -33,11 +32,12 @@ type reloader struct {
 	refuse func(problem string) // refuse reports missing and invalid files.
 	files  *fileSet             // files is the set whose files read returns. It may be nil.
 
-	mu       sync.Mutex        // mu protects the fields below, and is held during a whole reload.
-	applied  map[string][]byte // applied has the files in force.
-	refused  map[string][]byte // refused has the last files that failed. It is nil if one of them could not be read.
-	failures int               // failures counts the refused files' failures in a row. A forced one sets it to 2, and a success to 0.
-	invalid  error             // invalid is the error of the refused files if they cannot be parsed, and otherwise nil.
+	mu      sync.Mutex        // mu protects the fields below, and is held during a whole reload.
+	applied map[string][]byte // applied has the files in force.
+	refused map[string][]byte // refused has the last files that failed. It is nil if one of them could not be read.
+	// failures counts the consecutive failures of the refused files. A reported failure sets it to 2, and a success to 0.
+	failures int
+	invalid  error // invalid is the error of the refused files if they cannot be parsed, and otherwise nil.
 }
 
 // readFiles returns the contents of files by name. It omits those without a path.
@@ -56,9 +56,9 @@ func readFiles(paths map[string]string) (map[string][]byte, error) {
 	return files, nil
 }
 
-// reload applies the files if they have changed, or if force is set. It tries refused files again,
-// because they may become valid without a change: a certificate can begin tomorrow. But it does
-// not parse the same invalid policy again, which can take seconds.
+// reload applies the files if they have changed, or if force is set. It retries refused files, because they may become valid
+// without a change, such as a certificate whose validity begins tomorrow. But it does not parse the same invalid policy again,
+// which can take seconds.
 func (r *reloader) reload(force bool) (warnings []file.Problem, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -67,7 +67,7 @@ func (r *reloader) reload(force bool) (warnings []file.Problem, err error) {
 		first := files
 		time.Sleep(settleTime)
 		if files, err = r.read(); err == nil && !maps.EqualFunc(files, first, bytes.Equal) {
-			return nil, nil // the next check reads them again
+			return nil, nil // The files are still changing, so leave them to the next run.
 		}
 	}
 	if errors.Is(err, errStopping) {
@@ -113,8 +113,8 @@ func (r *reloader) noteFailure(files map[string][]byte, err error, force bool) {
 	if !maps.EqualFunc(files, r.refused, bytes.Equal) {
 		r.refused, r.failures = files, 0
 	}
-	// Report it once, at the second failure: while the operator replaces files, one may be missing for a
-	// moment, or not fit the others.
+	// Report the failure once, when it occurs for the second time. While an operator replaces files, one of them may be missing
+	// for a moment, or may not fit the others.
 	if r.failures++; force || r.failures == 2 {
 		r.failures = 2
 		r.refuse(r.explain(err))
@@ -130,7 +130,7 @@ func isParseError(err error) bool {
 
 // explain returns an error in one line, with the path of the file.
 func (r *reloader) explain(err error) string {
-	var read *fs.PathError // has the path
+	var read *fs.PathError // Such an error already has the path.
 	var config *ConfigError
 	switch {
 	case errors.As(err, &read):
@@ -175,14 +175,14 @@ func (p *periodic) start(every time.Duration, f func(context.Context)) {
 	})
 }
 
-// run is start for a function that repeats its work itself, until its context ends.
+// run is like start, for a function that repeats its work by itself until its context ends.
 func (p *periodic) run(f func(context.Context)) {
 	ctx, cancel := context.WithCancel(context.Background())
 	p.cancel = cancel
 	p.worker.Go(func() { f(ctx) })
 }
 
-// stop waits until the function does not run any more.
+// stop cancels the function's context, and waits until the function has returned.
 func (p *periodic) stop() {
 	if p.cancel != nil {
 		p.cancel()

@@ -16,7 +16,7 @@ import (
 
 // secret authenticates the nodes of a cluster to each other.
 type secret struct {
-	hashKey [16]byte   // hashKey is the key of the hash that names buckets. It never changes.
+	hashKey [16]byte   // hashKey is the key of the hash that turns keys into fingerprints. It never changes.
 	keys    [][32]byte // keys has at least one key. The node uses the first, and accepts all.
 }
 
@@ -74,13 +74,13 @@ func parseSecret(data []byte) (*secret, error) {
 func (s *secret) gossipKeys() []ring.Key { return derive[ring.Key](s, "weir gossip 1") }
 func (s *secret) rpcKeys() []rpc.Key     { return derive[rpc.Key](s, "weir rpc 1") }
 
-// derive derives a key for one purpose from each key. The hash key is an input, so that nodes
-// refuse each other if they would name buckets differently.
+// derive derives a key for one purpose from each key of the secret. The hash key is an input, so that nodes refuse each other if
+// they would compute different fingerprints.
 func derive[K ~[32]byte](s *secret, purpose string) (derived []K) {
 	for _, key := range s.keys {
 		out, err := hkdf.Key(sha256.New, key[:], s.hashKey[:], purpose, len(key))
 		if err != nil {
-			panic(err) // the length is within bounds
+			panic(err) // Only an excessive length causes an error.
 		}
 		derived = append(derived, K(out))
 	}

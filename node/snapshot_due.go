@@ -7,11 +7,11 @@ import (
 	"weir/internal/storage/statefiles"
 )
 
-// smallLog is the size of a change log that is not worth an early snapshot.
+// smallLog is the size in bytes up to which a change log is not worth an early snapshot.
 const smallLog = 5_000_000
 
-// saveWhenDue returns a function that saves the buckets after snapshotEvery. It saves them sooner if a flood of
-// short-lived counts has inflated the change log, which each snapshot trims.
+// saveWhenDue returns a function for a timer, which saves the counts once snapshotEvery has passed. It saves them sooner if a
+// flood of short-lived counts has inflated the change log, because each snapshot trims that log.
 func (s *snapshots) saveWhenDue() func(context.Context) {
 	last := time.Now()
 	var err error

@@ -6,7 +6,8 @@ import (
 	"fmt"
 )
 
-// lastSave is a save of a node that stops. If the disk is slow, the node leaves meanwhile.
+// lastSave tracks the final save of a stopping node. The save runs in the background, so that the node can leave the cluster
+// while a slow disk is still writing.
 type lastSave struct {
 	snapshots *snapshots
 	pending   <-chan error // pending delivers the result of the save. It is nil once wait has received that, or if the node saves nothing.
@@ -27,7 +28,7 @@ func (s *snapshots) saveLast(ctx context.Context) *lastSave {
 	if !s.unusable.Load() {
 		l.changes = s.beginSideWrite(s.changes)
 	}
-	if !s.hasUnusableFile() { // or the node has not loaded the estimates either
+	if !s.hasUnusableFile() { // Otherwise the node has not loaded the sketch either, and must not replace it.
 		l.sketch = s.beginSideWrite(s.sketch)
 	}
 	l.pending = s.begin(s.last)
@@ -48,7 +49,7 @@ func (l *lastSave) wait(ctx context.Context) {
 	}
 }
 
-// finish waits for the save until the context ends, and returns why a file is missing, or nil.
+// finish waits for the save until the context ends. It returns an error if the snapshot or the sketch was not written.
 func (l *lastSave) finish(ctx context.Context) error {
 	return cmp.Or(l.finishSnapshot(ctx), l.finishSketch(ctx))
 }
@@ -61,7 +62,7 @@ func (l *lastSave) finishSketch(ctx context.Context) error {
 	select {
 	case err = <-l.sketch:
 	case <-ctx.Done():
-		if len(l.sketch) > 0 { // both were ready
+		if len(l.sketch) > 0 { // The result has arrived just as the context ended.
 			err = <-l.sketch
 			break
 		}
@@ -91,7 +92,7 @@ func (l *lastSave) finishSnapshot(ctx context.Context) error {
 	return fmt.Errorf("the last snapshot was not written: %w", l.err)
 }
 
-// hasChanges reports whether the disk has the changes from before the save.
+// hasChanges reports whether the write of changes that began with the save has succeeded. It does not wait.
 func (l *lastSave) hasChanges() bool {
 	select {
 	case err := <-l.changes:

@@ -36,24 +36,24 @@ type storage struct {
 
 	// policy returns the policy in force, whose windows and calendars are saved in the snapshot's note.
 	policy func() *policy.Policy
-	// noted is the policy of the latest note, and the time of the first note with that policy.
+	// noted has the policy of the latest note, and the time of the first note with that policy.
 	noted struct {
 		sync.Mutex
 		policy *policy.Policy
 		since  time.Time
 	}
-	// notedRecords is true if the latest note says that the file of records has some.
+	// notedRecords is true if the latest note says that the file of records is not empty.
 	notedRecords atomic.Bool
 	// noteIsCurrent is false while the next write of changes must add a new note.
 	noteIsCurrent atomic.Bool
 
-	// hasDamagedRecords looks for the copy of a damaged file of records. Only the node's regular check uses it.
+	// hasDamagedRecords looks for the copy of a damaged file of records. After the start, only checkFaults uses it.
 	hasDamagedRecords background[bool]
 
 	// hasLoadedNotices is true from the loading of the saved notices until the node removes or replaces their file.
 	hasLoadedNotices atomic.Bool
 
-	// lastWrites has the writes of a node that stops, and writeHangs is true if the node has given up waiting for one.
+	// lastWrites counts the running writes of a stopping node, and writeHangs is true if the node has given up waiting for one.
 	// Only the goroutine that stops the node uses them.
 	lastWrites sync.WaitGroup
 	writeHangs bool
@@ -93,7 +93,8 @@ func (n *Node) openStorage() (*storage, loadedState, error) {
 
 func (s *storage) hasFiles() bool { return s.paths.Snapshot != "" }
 
-// followLink returns the target of a symbolic link, beside which all files then lie. It returns any other path unchanged.
+// followLink returns the target of a symbolic link. The node keeps all its files beside that target. followLink returns any other
+// path unchanged.
 func followLink(path string) (string, error) {
 	next, notLink := os.Readlink(path)
 	if notLink != nil {
@@ -120,7 +121,7 @@ func lockFiles(paths statefiles.Paths) (*flock.Flock, error) {
 	return lock, nil
 }
 
-// close saves the last records, ends the regular saves, and closes the change log. It waits at most so long for each file.
+// close saves the last records, ends the regular saves, and closes the change log. It waits at most forEachFile for each file.
 func (s *storage) close(forEachFile time.Duration) error {
 	if !s.hasFiles() {
 		return nil
@@ -146,7 +147,7 @@ func (s *storage) closeChangeLog(within time.Duration) error {
 		s.snapshots.writing.Wait()
 		return s.snapshots.close()
 	})
-	if errors.Is(err, errDiskHangs) { // lastSave has already judged whether the files lack anything
+	if errors.Is(err, errDiskHangs) { // lastSave has already determined whether the files lack anything.
 		return nil
 	}
 	return err
@@ -154,8 +155,8 @@ func (s *storage) closeChangeLog(within time.Duration) error {
 
 var errDiskHangs = errors.New("the disk has not answered in time")
 
-// writeLast runs a write of a node that stops. If the write takes longer than within, it goes on in the background, and
-// writeLast returns errDiskHangs.
+// writeLast runs a write of a stopping node. If the write takes longer than within, it continues in the background, and writeLast
+// returns errDiskHangs.
 func (s *storage) writeLast(within time.Duration, write func() error) error {
 	result := make(chan error, 1)
 	s.lastWrites.Go(func() { result <- write() })
@@ -178,7 +179,7 @@ func (s *storage) unlock() error {
 	}
 	go func() {
 		s.lastWrites.Wait()
-		_ = s.lock.Unlock() // nobody is left to hear of an error
+		_ = s.lock.Unlock() // Close has already returned, so an error cannot be reported.
 	}()
 	return nil
 }

@@ -75,8 +75,8 @@ func (s *storage) checkChanges() {
 	s.faults.set(damagedChanges, text)
 }
 
-// checkRecords reports a fault while the records cannot be saved, or the copy of a damaged file exists. It must not wait
-// for the disk, so it looks for that copy in the background, and uses the result of an earlier look.
+// checkRecords reports a fault while the records cannot be saved, or the copy of a damaged file exists. It must not wait for the
+// disk, so it looks for that copy in the background, and uses the result of the previous search.
 func (s *storage) checkRecords() {
 	if s.hasFiles() {
 		s.hasDamagedRecords.begin(func() bool { return exists(s.paths.DamagedRecords) })
@@ -108,7 +108,7 @@ func (s *storage) reportRecords() {
 	s.faults.set(damagedRecords, damaged)
 }
 
-// checkLostRecords reports a fault while the cluster lacks the records of a file that is gone.
+// checkLostRecords reports a fault while the cluster lacks the records of a file that is gone. areLost says whether it does.
 func (s *storage) checkLostRecords(areLost bool) {
 	text := ""
 	if areLost {

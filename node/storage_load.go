@@ -12,7 +12,7 @@ import (
 	"weir/internal/storage/changelog"
 )
 
-// loadedState is what a node's files say beside the counts and records, which go straight into the cluster.
+// loadedState is what a node's files contain besides the counts and records, which go straight into the cluster.
 type loadedState struct {
 	// saved is when the files were last written. It is zero if the node has loaded no snapshot.
 	saved time.Time
@@ -49,8 +49,8 @@ func (s *storage) load(lostRecordsRemedy string) (loadedState, error) {
 	return loadedState{saved: info.Saved, note: note, lacksRecords: lacksRecords}, nil
 }
 
-// validateReadable returns an error if the node may not read one of its files, as after a run as root. Such a file is sound, and
-// the operator can make it readable at once, so the node must not serve without its content.
+// validateReadable returns an error if the node lacks the permission to read one of its files, as after a run as root. Such a
+// file is intact, and the operator can make it readable at once, so the node must not serve without its content.
 func (s *storage) validateReadable() error {
 	for _, path := range []string{s.paths.Snapshot, s.paths.Changes, s.paths.Records, s.paths.Sketch, s.paths.Notices} {
 		f, err := os.Open(path)
@@ -64,14 +64,15 @@ func (s *storage) validateReadable() error {
 	return nil
 }
 
-// continueSnapshot prepares the saves that follow a load with this result.
+// continueSnapshot logs the result of loading the snapshot, and prepares the node's later saves accordingly.
 func (s *storage) continueSnapshot(info snapshot.Info, loadErr error) {
 	path, disk := s.paths.Snapshot, s.cluster.Disk()
 	switch {
 	case errors.Is(loadErr, fs.ErrNotExist):
 		s.log.Info("no snapshot yet", "file", path)
 		disk.KeepChangeLog(path)
-		// Changes without a snapshot would not reveal a start with another hash key. Later saves report errors.
+		// Save an empty snapshot now, because changes alone would not reveal a later start with another hash key. If this save
+		// fails, later saves report the error.
 		_, _ = disk.Save(path, "")
 	case loadErr != nil:
 		s.snapshots.unusable.Store(true)
@@ -86,7 +87,7 @@ func (s *storage) continueSnapshot(info snapshot.Info, loadErr error) {
 	s.loadSketch()
 }
 
-// loadSketch only logs a failure, because a fail-over loses as much.
+// loadSketch loads the approximate counts. It only logs a failure, because a failover loses as much.
 func (s *storage) loadSketch() {
 	if err := s.cluster.Disk().LoadSketch(s.paths.Snapshot, s.cluster.Room().Sketch()); err != nil {
 		s.log.Warn("cannot load the estimates, so keys that had no room get their limits once more",
@@ -101,12 +102,13 @@ func (s *storage) loadRecords() {
 		s.log.Info("records loaded", "file", s.paths.Records, "overrides", set.Size(records.Overrides).Records,
 			"names", set.Size(records.Names).Records, "skipped_bytes", loaded.Skipped)
 	}
-	s.hasDamagedRecords.latest = loaded.Damaged || exists(s.paths.DamagedRecords) // the copy of new damage may come later
+	// The copy of a newly damaged file may appear only later.
+	s.hasDamagedRecords.latest = loaded.Damaged || exists(s.paths.DamagedRecords)
 	s.reportRecords()
 }
 
-// lacksRecordsFile reports whether the file of records is gone or empty. It is false if the file was put aside because of
-// damage, which is a fault of its own.
+// lacksRecordsFile reports whether the file of records is gone or empty. It is false if there is a copy of a damaged file, which
+// is a separate fault.
 func (s *storage) lacksRecordsFile() bool {
 	if exists(s.paths.DamagedRecords) {
 		return false

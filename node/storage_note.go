@@ -6,19 +6,19 @@ import (
 	"time"
 )
 
-// snapshotNote is what a snapshot keeps beside the counts and blocks.
+// snapshotNote is what a snapshot stores besides the counts and blocks.
 type snapshotNote struct {
 	// windows is a result of [policy.Policy.EncodeWindows].
 	windows string
-	// hasRecords is true if the file of records has some, so that the next start notices if that file is gone.
+	// hasRecords is true if the file of records is not empty, so that the next start notices if that file is gone.
 	hasRecords bool
-	// newestRecord is when the latest of them was written, in Unix nanoseconds. It is 0 in the files of release 0.22.
+	// newestRecord is when the latest record was written, in Unix nanoseconds. It is 0 in the files of release 0.22.
 	newestRecord int64
 }
 
-// If there are records, the windows are followed by newestRecord in 8 big-endian bytes, and by these two marks. A reader of
-// the windows takes the first 10 bytes for a rule without any, and skips the rest, which is too short for a rule. No rule
-// ends like either mark.
+// An encoded note begins with the windows. If there are records, newestRecord follows in 8 big-endian bytes, and then these two
+// suffixes. A reader that knows only the windows ignores these 18 bytes: it takes the first 10 for a rule without windows, and
+// skips the rest, which is too short for a rule. No rule ends like either suffix.
 const (
 	newestRecordSuffix = "\xfe\x00"
 	hasRecordsSuffix   = "records\xff"

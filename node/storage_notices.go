@@ -13,8 +13,8 @@ import (
 )
 
 // savedNotices is the content of FILE.notices, in JSON. A node writes that file when it stops with notices that neither the
-// receiver nor another node has accepted. After the next start the file stays until the queue is empty, so a crash
-// meanwhile may repeat a notice, but loses none of them.
+// receiver nor another node has accepted. After the next start, the file stays until the queue is empty. So a crash in that time
+// may repeat a notice, but loses none.
 type savedNotices struct {
 	Version int               `json:"version"`
 	Notices []webhook.Pending `json:"notices"`
@@ -37,7 +37,7 @@ func (s *storage) loadNotices() {
 		err = s.queueNotices(content)
 	}
 	if err != nil {
-		_ = os.Rename(s.paths.Notices, s.paths.DamagedNotices) // otherwise the next stop would replace the file
+		_ = os.Rename(s.paths.Notices, s.paths.DamagedNotices) // Otherwise the next stop would replace the damaged file.
 		s.webhook.Drop("all saved ones", fmt.Sprintf("cannot load the notices in %s: %s", s.paths.DamagedNotices, causeOf(err, s.paths.Notices)))
 		return
 	}

@@ -17,20 +17,22 @@ import (
 	"weir/internal/storage/changelog"
 )
 
-// The advice about a file names first the remedy that keeps the data. Moving the file aside comes last, with what that loses.
+// Advice about a file begins with the remedy that keeps the data. These last resorts come at its end, and say what moving the
+// file loses.
 const (
 	moveSnapshot = "move the file aside, which loses the counts and blocks that no other node or backup has; the node then saves again"
 	moveRecords  = "move the file aside, which loses the overrides that no other node or backup has; the node then saves again"
 )
 
-// keepRecent follows the advice to restart a node that has saved nothing since its start.
+// keepRecent follows the advice to restart a node that has saved nothing since its start. It says how to keep the unsaved
+// changes.
 const keepRecent = "(to keep the changes since its start, restart one node at a time, " +
 	"or on a single node run weir backup before and weir restore afterwards)"
 
 // errBackup replaces the error of a snapshot if a backup is in its place.
 var errBackup = errors.New("it is a backup, not a snapshot")
 
-// isBackup reports whether a file begins like one of weir backup.
+// isBackup reports whether a file begins like the output of weir backup.
 func isBackup(path string) bool {
 	f, err := os.Open(path)
 	if err != nil {
@@ -44,7 +46,7 @@ func isBackup(path string) bool {
 const dropCounts = "move the file aside, which loses the counts and blocks that no other node has. " +
 	"In an image without a shell, give --snapshot a new file name, which also leaves the overrides behind"
 
-// hashKeyRemedy says what to do about a snapshot whose keys are hashed with another hash key.
+// hashKeyRemedy returns the advice for a snapshot whose keys are hashed with another hash key.
 func hashKeyRemedy(cause error) string {
 	if errors.Is(cause, changelog.ErrNoSecret) {
 		return "To keep its counts, set the hash-key in the --secret-file of all nodes to 32 zeroes. " +
@@ -54,21 +56,21 @@ func hashKeyRemedy(cause error) string {
 		"If the cluster is meant to have the present hash key, " + dropCounts
 }
 
-// lostRecordsRemedy says what to do if the file of records is gone. It is empty if the node has seeds, because other nodes
-// usually supply the records.
+// lostRecordsRemedy returns the advice for a file of records that is gone. It returns "" if the node has seeds, because other
+// nodes usually supply the records.
 func (n *Node) lostRecordsRemedy() string {
 	if len(n.config.Join) > 0 {
 		return ""
 	}
 	withoutShell := "start once with --join " + n.self.Gossip
-	if strings.HasSuffix(n.config.Gossip, ":0") { // the next start has another address
+	if strings.HasSuffix(n.config.Gossip, ":0") { // The next start will have another gossip address.
 		withoutShell = "give --snapshot a new file name, which also leaves the counts behind"
 	}
 	return "Put the file back. Otherwise create it as an empty file, or in an image without a shell " + withoutShell +
 		"; then run weir restore with your last backup"
 }
 
-// snapshotRemedy says what to do about a snapshot that could not be loaded.
+// snapshotRemedy returns the advice for a snapshot that could not be loaded.
 func snapshotRemedy(err error) string {
 	if changes, ok := errors.AsType[*changelog.LoadError](err); ok {
 		move := "move only " + changes.Path + " aside and restart the node, which loses the latest counts unless another node has them"
@@ -84,14 +86,14 @@ func snapshotRemedy(err error) string {
 	return loadRemedy(err, moveSnapshot)
 }
 
-// loadRemedy says what to do about any file that could not be loaded, unless the secret or a permission is the cause.
+// loadRemedy returns the advice for any file that could not be loaded, unless the secret or a permission is the cause.
 func loadRemedy(err error, lastResort string) string {
 	_, otherFormat := errors.AsType[changelog.FormatError](err)
 	remedy := "Fix the file or the disk, and restart the node"
 	switch {
 	case otherFormat:
 		remedy = "Restart the node with the release that wrote the file"
-	case errors.Is(err, snapshot.ErrDamaged): // a running node may save over the copy
+	case errors.Is(err, snapshot.ErrDamaged): // The node must be stopped first, because a running node may save over the copy.
 		remedy = "If you have an intact copy of the snapshot, stop the node, put the copy there and start it"
 	case errors.Is(err, recordfile.ErrStale):
 		remedy = "If the whole cluster was down since then, touch the file and restart the node"
@@ -99,7 +101,7 @@ func loadRemedy(err error, lastResort string) string {
 	return remedy + " " + keepRecent + ". Otherwise " + lastResort
 }
 
-// saveRemedy says what to do if a file of a snapshot cannot be written. It never advises a restart, which would lose what is unsaved.
+// saveRemedy returns the advice for a file that cannot be written. It never advises a restart, which would lose the unsaved data.
 func saveRemedy(path string, err error) string {
 	switch {
 	case errors.Is(err, fs.ErrPermission):
@@ -110,7 +112,8 @@ func saveRemedy(path string, err error) string {
 	return "Fix the disk or free some space"
 }
 
-// ownerRemedy names all files of a snapshot, because one run as root can leave several of them to root.
+// ownerRemedy returns the advice for a lack of permissions. It covers all files of a snapshot, because one run as root can leave
+// several of them owned by root.
 func ownerRemedy(path string) string {
 	return fmt.Sprintf("Make the user %s the owner of all files %s*, and let it read and write them and their folder", userName(), path)
 }

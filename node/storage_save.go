@@ -7,7 +7,7 @@ import (
 	"weir/internal/records"
 )
 
-// newSnapshots returns the schedule that calls the saves of this file.
+// newSnapshots returns the scheduler that calls the save methods in this file.
 func (s *storage) newSnapshots() *snapshots {
 	return &snapshots{
 		path:    s.paths.Snapshot,
@@ -22,9 +22,9 @@ func (s *storage) newSnapshots() *snapshots {
 	}
 }
 
-// checkpoint saves the counts, or only what the change log lacks, and then the estimates.
+// checkpoint saves the counts, or only what the change log lacks, and then the sketch.
 func (s *storage) checkpoint() error {
-	s.cluster.Disk().KeepChangeLog(s.paths.Snapshot) // an unusable snapshot may have kept the node from that until now
+	s.cluster.Disk().KeepChangeLog(s.paths.Snapshot) // An unusable snapshot may have prevented this until now.
 	return cmp.Or(s.cluster.Disk().Checkpoint(s.paths.Snapshot, s.note()), s.saveSketch())
 }
 
@@ -57,10 +57,10 @@ func (s *storage) saveChanges() error {
 	return err
 }
 
-// saveNoteSoon has a new note saved with the next changes.
+// saveNoteSoon makes the next write of changes include a new note.
 func (s *storage) saveNoteSoon() { s.noteIsCurrent.Store(false) }
 
-// hasSavedRecords reports whether the file of records has some that the next start can load.
+// hasSavedRecords reports whether the file of records has records that the next start can load.
 func (s *storage) hasSavedRecords() bool {
 	set := s.cluster.Records()
 	if !slices.ContainsFunc(records.Tables(), func(t records.Table) bool { return set.Size(t).Records > 0 }) {

@@ -24,21 +24,21 @@ import (
 // Config configures a node and its fronts.
 type Config struct {
 	node.Config
-	AdminHosts  []string      // host names for the admin listener, in addition to its address
-	ForwardAuth bool          // serve /v1/forward-auth for proxies
+	AdminHosts  []string      // AdminHosts has the host names that the admin listener accepts besides its address.
+	ForwardAuth bool          // ForwardAuth enables /v1/forward-auth for proxies.
 	IdleTimeout time.Duration // IdleTimeout is how long an HTTP connection may be idle. If it is 0, that is two minutes.
 
-	ForwardAuthNoToken bool // /v1/forward-auth needs no token
-	ShowAccounts       bool // operators see the accounts of refused and busy callers
+	ForwardAuthNoToken bool // ForwardAuthNoToken serves /v1/forward-auth without a token.
+	ShowAccounts       bool // ShowAccounts lets operators see the accounts of refused and busy callers.
 
-	EnvoyHeaders bool // send weir's headers in Envoy's protocol
-	EnvoyNoToken bool // EnvoyNoToken lets calls in Envoy's protocol do without a token.
+	EnvoyHeaders bool // EnvoyHeaders adds weir's rate limit headers to the responses in Envoy's protocol.
+	EnvoyNoToken bool // EnvoyNoToken accepts calls in Envoy's protocol without a token.
 
 	DroppedLogLines func() uint64 // DroppedLogLines returns the number of dropped log lines, for the metric. If it is nil, the metric is 0.
 
 	Metrics []prometheus.Collector // Metrics has the collectors of the process's other parts, which /metrics includes.
 
-	Proxy *engine.Proxy // Proxy is the proxy that has the node inside, or nil.
+	Proxy *engine.Proxy // Proxy describes the weir proxy that embeds the node, or is nil.
 
 	ValidatePolicy func(*policy.Policy) error // ValidatePolicy can refuse a policy at the start or at a reload. It may be nil.
 
@@ -49,7 +49,7 @@ type Config struct {
 
 // Open starts a node that answers over HTTP, and in Envoy's protocol if it has an address for that.
 func Open(ctx context.Context, c Config) (*node.Node, error) {
-	if c.Policy != nil { // the node itself checks only when it has joined
+	if c.Policy != nil { // Fail early, because the node itself validates the policy only after it has joined.
 		if err := c.validateStorage(c.Policy); err != nil {
 			return nil, &node.ConfigError{Field: "policy", Err: err}
 		}
@@ -109,7 +109,7 @@ func Open(ctx context.Context, c Config) (*node.Node, error) {
 				func(ctx context.Context) error { envoy.Close(ctx); return nil },
 			})
 		}
-		// HTTP comes last, because its /readyz speaks for all fronts.
+		// HTTP comes last, because its /readyz reports the readiness of all fronts.
 		all.list = append(all.list, front{func(l node.Listeners) { web.Serve(l.HTTP, l.Admin) }, web.SetReady, web.Drain, web.Close})
 		return all
 	}

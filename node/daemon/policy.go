@@ -6,7 +6,7 @@ import (
 	"weir/policy"
 )
 
-// validatePolicy refuses a policy at the start, at a reload, or in a preview.
+// validatePolicy returns an error if the node must refuse a policy. It applies at the start, at a reload, and in a preview.
 func (c Config) validatePolicy(p *policy.Policy) error {
 	if err := c.validateStorage(p); err != nil || c.ValidatePolicy == nil {
 		return err
@@ -14,7 +14,8 @@ func (c Config) validatePolicy(p *policy.Policy) error {
 	return c.ValidatePolicy(p)
 }
 
-// validateStorage refuses a limit of a day or more that a stop would lose, unless the operator accepts that.
+// validateStorage refuses a policy with a limit of a day or more if a stop would lose its counts, unless the operator has
+// accepted that.
 func (c Config) validateStorage(p *policy.Policy) error {
 	if !c.LacksStorage {
 		return nil
