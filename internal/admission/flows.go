@@ -7,11 +7,11 @@ import (
 )
 
 const (
-	quantum = 16 // units that a lane gets in each round
+	quantum = 16 // units of work that a flow may start in each round
 
-	// skipFor is how long a lane skips its oldest calls after a caller has left.
+	// skipFor is how long a flow skips its oldest calls after a caller has left.
 	skipFor = 100 * time.Millisecond
-	// askEvery limits the system calls that find a caller still waiting.
+	// askEvery is the pause before a flow tests again whether its oldest call still has a caller. Each test is a system call.
 	askEvery = 5 * time.Millisecond
 )
 
@@ -21,7 +21,7 @@ type waiter struct {
 	units    int           // units is the work of the call, as [Queue.units] measures it.
 	since    time.Time     // since is when the call joined the queue.
 	settled  chan struct{} // settled is closed when the call starts, or is turned away.
-	admitted bool          // admitted says that the call has started. It is valid once settled is closed.
+	admitted bool          // admitted is true if the call has started. It is valid once settled is closed.
 }
 
 func (w *waiter) size() int { return max(w.Bytes, minBytes) }
@@ -31,30 +31,29 @@ func (w *waiter) settle(admitted bool) {
 	close(w.settled)
 }
 
-// sender is the key of a lane. The long bodies of a host have a lane of their own, so that they do not hold up its other calls.
+// sender is the key of a flow. The long bodies of a host have their own flow, so that they do not delay the host's other calls.
 type sender struct {
 	host string
-	long bool // long says that the bodies have more than minBytes.
+	long bool // long is true for bodies of more than minBytes.
 }
 
-// A flow is the part of the queue that holds the waiting calls of one sender. It exists only while a call waits in it. Queue.mu protects
-// it.
+// A flow holds the waiting calls of one sender, as in fair queueing. It exists only while it has a call. Queue.mu protects it.
 type flow struct {
 	sender
 	waiting []*waiter // waiting has the calls, the oldest first. It is never empty.
 	bytes   int       // bytes is the sum of the sizes of these calls.
-	credit  int       // credit is the units that the lane may still start in this round. A long call can make it negative.
+	credit  int       // credit is the number of units that the flow may still start in this round. A long call can make it negative.
 
 	wantedAt  time.Time     // wantedAt is when the oldest call was last found to have a caller.
 	leftAt    time.Time     // leftAt is when a caller was last found to have left. It is zero if none has.
-	leftAfter time.Duration // leftAfter is how long that caller's call had waited. It estimates the callers' timeout.
+	leftAfter time.Duration // leftAfter is how long that caller's call had waited. It approximates the callers' timeout.
 }
 
 // choose returns the index of the call to start, usually the oldest.
 //
-// If the queue is longer than the callers' timeout, the oldest call that is still wanted is about to time out. In
-// strict order, every call would be counted and then answered too late. So while callers leave, the lane starts calls
-// that have a third of their time left. Calls without a caller go first, because their takes cost nothing.
+// If the wait exceeds the callers' timeout, the oldest call that still has a caller is about to time out. In strict order, every
+// call would be counted and then answered too late. So while callers are leaving, the flow starts calls that have a third of
+// their time left. An oldest call without a caller goes first, because its takes are dropped and cost nothing.
 func (f *flow) choose(now time.Time) int {
 	if now.Sub(f.wantedAt) >= askEvery {
 		if oldest := f.waiting[0]; oldest.Abandoned(now.Sub(oldest.since)) {
@@ -71,11 +70,11 @@ func (f *flow) choose(now time.Time) int {
 	return min(i, len(f.waiting)-1)
 }
 
-// flows gives all senders equal shares of the work, by deficit round robin.
+// flows gives all senders equal shares of the work, by deficit round robin. Queue.mu protects it.
 type flows struct {
 	bySender     map[sender]*flow
-	round        []*flow // round has all lanes in the order of their turns. The first has its turn now.
-	calls, bytes int     // calls and bytes are the number and the total size of the calls in all lanes.
+	round        []*flow // round has all flows in the order of their turns. The first has its turn now.
+	calls, bytes int     // calls and bytes are the number and the total size of the calls in all flows.
 }
 
 func (fs *flows) add(w *waiter) {
@@ -107,8 +106,8 @@ func (fs *flows) next(now time.Time) *waiter {
 	return w
 }
 
-// removeHeaviest removes the newest call of the lane with the most bytes. Its caller has the most time left to ask
-// another node.
+// removeHeaviest removes and returns the newest call of the flow with the most bytes. That call's caller has the most time left
+// to ask another node.
 func (fs *flows) removeHeaviest() *waiter {
 	f := slices.MaxFunc(fs.round, func(a, b *flow) int { return cmp.Compare(a.bytes, b.bytes) })
 	return fs.remove(f, len(f.waiting)-1)
@@ -127,7 +126,7 @@ func (fs *flows) remove(f *flow, i int) *waiter {
 	return w
 }
 
-// without removes an element. For the first one it moves no others.
+// without removes the element at i. Removing the first element copies nothing.
 func without[T any](list []*T, i int) []*T {
 	if i > 0 {
 		return slices.Delete(list, i, i+1)

@@ -2,14 +2,15 @@ package admission
 
 import "os"
 
-// A call that waits for no other node ends before the next one is read. A flood of such calls therefore never fills the
-// queue. It waits in the kernel's list of readable connections instead, where heartbeats wait behind it, and senders
-// get no equal shares. So the queue can let finished calls keep their units until the node has read through that list.
+// A call that waits for no other node ends before the next call is read. So a flood of such calls never fills the queue. It waits
+// in the kernel's list of readable connections instead, where heartbeats wait behind it, and senders do not get equal shares. To
+// move the flood into the queue, finished calls can keep their units until the node has read through that list.
 
-// ReadAhead makes the node read the calls that have arrived, before it starts many more. Call it before the first Join.
+// ReadAhead makes the node read all calls that have arrived before it starts many more. Call it before the first Join.
 func (q *Queue) ReadAhead() { q.poll = awaitPoller }
 
-// free frees the units of a finished call, now or after the poll that is under way. The caller must hold mu.
+// free releases the units of a finished call, either now or when the current poll ends. With ReadAhead, it starts a poll whenever
+// half of the limit has been released. The caller must hold mu.
 func (q *Queue) free(units int) {
 	if q.polling {
 		q.held += units
@@ -27,6 +28,7 @@ func (q *Queue) free(units int) {
 	}
 }
 
+// freeAfterPoll runs a poll, and then releases the units that were held back during it.
 func (q *Queue) freeAfterPoll() {
 	q.poll()
 	q.mu.Lock()
@@ -37,8 +39,9 @@ func (q *Queue) freeAfterPoll() {
 	q.start(q.limit)
 }
 
-// awaitPoller returns when the runtime has woken the readers of all connections that are readable now. The kernel
-// reports those in order, so it waits for a pipe that becomes readable last. Without a pipe it returns at once.
+// awaitPoller returns when the runtime has woken the readers of all connections that are readable now. The kernel reports
+// readable files in order, so awaitPoller makes a new pipe readable, and waits until that is reported. If it cannot create a
+// pipe, it returns at once.
 func awaitPoller() {
 	r, w, err := os.Pipe()
 	if err != nil {

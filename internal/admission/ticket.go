@@ -18,7 +18,8 @@ type Ticket struct {
 // Queued reports whether the call could not start at once.
 func (t *Ticket) Queued() bool { return t.waiter != nil }
 
-// Wait waits for the call's turn. It returns false if the queue is full, and the call's sender has the most in it.
+// Wait waits for the call's turn. It returns false if the call was turned away, because the queue was full and the call's sender
+// had the most bytes in it.
 func (t *Ticket) Wait() bool {
 	if t.admitted() {
 		return true
@@ -36,6 +37,7 @@ func (t *Ticket) Finish() {
 	t.queue = nil
 }
 
+// admitted waits until the call starts or is turned away, and reports whether it has started.
 func (t *Ticket) admitted() bool {
 	if t.waiter == nil {
 		return true

@@ -15,10 +15,10 @@ const Param = "key"
 
 const hashBytes = 16
 
-// InHeader returns the header's last word, which leaves out a scheme such as Bearer in any spelling.
+// InHeader returns the key in a header. That is the header's last word, which leaves out a scheme such as Bearer in any spelling.
 func InHeader(header string) string {
 	key := header[strings.LastIndexAny(header, " \t")+1:]
-	return strings.Trim(strings.TrimPrefix(key, "token="), `"`) // as Rails does
+	return strings.Trim(strings.TrimPrefix(key, "token="), `"`) // Rails reads a token this way.
 }
 
 // IsBasic reports whether a header has credentials of the scheme Basic.
@@ -27,8 +27,8 @@ func IsBasic(header string) bool {
 	return len(words) == 2 && strings.EqualFold(words[0], "Basic")
 }
 
-// IsAmbiguous reports whether applications could read different keys in a header. To some, "Bearer KEY junk" is KEY.
-// Others split at white space outside ASCII, and Rails at , and ;.
+// IsAmbiguous reports whether different applications could read different keys in a header. Some read "Bearer KEY junk" as KEY.
+// Others split at white space outside ASCII, and Rails splits at commas and semicolons.
 func IsAmbiguous(header string) bool {
 	isNotASCII := func(r rune) bool { return r > unicode.MaxASCII }
 	return len(strings.Fields(header)) > 2 || strings.ContainsAny(header, ",;") || strings.ContainsFunc(header, isNotASCII)
@@ -43,7 +43,7 @@ func Hash(key string) string {
 // OfAddress returns the value of params.key for a visitor without a key.
 func OfAddress(ip netip.Addr) string {
 	network, _ := ip.Prefix(min(ip.BitLen(), 64))
-	return Hash("without a key, " + network.String()) // no key has a space
+	return Hash("without a key, " + network.String()) // This cannot collide with a key, because no key has a space.
 }
 
 // IsHash reports whether [Hash] could have returned a value.

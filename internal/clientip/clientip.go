@@ -1,4 +1,4 @@
-// Package clientip finds a client's IP address in what gateways write.
+// Package clientip finds a client's IP address in the headers that gateways write.
 package clientip
 
 import (
@@ -15,8 +15,8 @@ func Trim(text string) string {
 	return text
 }
 
-// Canonical returns one spelling for all those of an address, such as 192.0.2.1 for ::ffff:192.0.2.1. It only trims
-// any other text. The usual spellings need no allocation.
+// Canonical returns the same text for all spellings of an address, such as 192.0.2.1 for ::ffff:192.0.2.1. It only trims a text
+// that is no address. The usual spellings need no allocation.
 func Canonical(text string) string {
 	addr, ok := Parse(text)
 	text = Trim(text)

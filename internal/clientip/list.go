@@ -2,8 +2,8 @@ package clientip
 
 import "strings"
 
-// FromList returns the client's entry in X-Forwarded-For or Forwarded, whose last entries are those of
-// trusted proxies. It returns "" if the list has too few.
+// FromList returns the client's entry in X-Forwarded-For or Forwarded. Each trusted proxy appends one entry, so that is the entry
+// trustedHops from the end. FromList returns "" if the list has too few entries.
 func FromList(list string, trustedHops int) string {
 	var entry string
 	for range trustedHops {

@@ -10,17 +10,19 @@ import (
 // surrounding space and letter case, and returns an IPv4 address within IPv6 as IPv4, see [Unmap].
 func Parse(text string) (addr netip.Addr, ok bool) {
 	if text = Trim(text); text == "" {
-		return netip.Addr{}, false // ParseAddr would allocate an error
+		return netip.Addr{}, false // ParseAddr would allocate an error.
 	}
 	text, _, _ = strings.Cut(text, "%")
 	parsed, err := netip.ParseAddr(text)
 	return Unmap(parsed), err == nil
 }
 
-// translated has the IPv4 visitors of a site that has only IPv6 (RFC 6052). As one /64, they would all share a count.
+// translated is the prefix under which a site with only IPv6 sees its IPv4 visitors (RFC 6052). Counted as one /64, they would
+// all share a count.
 var translated = netip.MustParsePrefix("64:ff9b::/96")
 
-// Unmap returns the IPv4 address that an address in ::ffff:0:0/96 or 64:ff9b::/96 stands for, and any other as it is.
+// Unmap returns the IPv4 address that an address in ::ffff:0:0/96 or 64:ff9b::/96 stands for. It returns any other address
+// unchanged.
 func Unmap(addr netip.Addr) netip.Addr {
 	if !translated.Contains(addr) {
 		return addr.Unmap()
@@ -43,7 +45,7 @@ func Subnet(addr netip.Addr) netip.Prefix {
 	if addr.Is4() {
 		bits = 24
 	}
-	prefix, _ := addr.Prefix(bits) // never fails with such lengths
+	prefix, _ := addr.Prefix(bits) // These lengths are always valid.
 	return prefix
 }
 
@@ -52,7 +54,7 @@ var errSubnet = errors.New("give one address, a /24 of IPv4 such as 203.0.113.0/
 // IsNetwork reports whether a text is meant as a network rather than an address.
 func IsNetwork(text string) bool { return strings.Contains(text, "/") }
 
-// ParseSubnet reads a [Subnet]. Any of its addresses may stand before the slash.
+// ParseSubnet parses a network of the size that [Subnet] returns. Any of the network's addresses may stand before the slash.
 func ParseSubnet(text string) (netip.Prefix, error) {
 	prefix, err := netip.ParsePrefix(strings.TrimSpace(text))
 	if err != nil || prefix.Masked() != Subnet(Unmap(prefix.Addr())) {

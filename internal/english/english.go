@@ -1,4 +1,4 @@
-// Package english writes numbers for people.
+// Package english formats numbers, lists and spelling suggestions for messages.
 package english
 
 import (
@@ -24,7 +24,7 @@ func Plural(n int64, noun string) string {
 	return Number(n) + " " + noun
 }
 
-// Percent returns a share with three digits.
+// Percent returns part as a percentage of all, with three significant digits.
 func Percent(part, all int64) string {
 	if part > 0 && part*100_000 < all {
 		return "under 0.001%"

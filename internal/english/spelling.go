@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// This file finds the name that a misspelt one stands for.
+// This file finds the name that a user has probably meant by a misspelt one.
 
 // Closest returns the known name that was probably meant, or "" if none resembles the name.
 func Closest(name string, known []string) (found string) {
@@ -16,7 +16,7 @@ func Closest(name string, known []string) (found string) {
 	return found
 }
 
-// DidYouMean returns the end of a message about an unknown name: the known one that was probably meant, or "".
+// DidYouMean returns a suggestion to append to a message about an unknown name, or "" if no known name resembles it.
 func DidYouMean(name string, known []string) string {
 	meant := Closest(name, known)
 	if i := slices.IndexFunc(known, func(k string) bool { return strings.EqualFold(k, name) }); i >= 0 {
@@ -31,7 +31,8 @@ func DidYouMean(name string, known []string) string {
 	return fmt.Sprintf("; did you mean %q?", meant)
 }
 
-// inNamespaces quotes the first few known names that have the name after a namespace, as shop/user has user.
+// inNamespaces returns the first few known names that consist of a namespace and the given name, such as shop/user for user. They
+// are quoted.
 func inNamespaces(name string, known []string) (quoted []string) {
 	const few = 3
 	for _, k := range slices.Compact(slices.Sorted(slices.Values(known))) {
@@ -45,7 +46,7 @@ func inNamespaces(name string, known []string) (quoted []string) {
 	return quoted
 }
 
-// Nearest returns the known name that differs from the name in the fewest bytes, and their number.
+// Nearest returns the known name with the least edit distance to the name, and that distance in bytes.
 func Nearest(name string, known []string) (found string, differences int) {
 	return nearestBelow(name, known, math.MaxInt)
 }

@@ -1,4 +1,4 @@
-// Package fair keeps one client from harming the others, by too many connections or by long lists.
+// Package fair keeps one client from harming the others with too many connections or with long lists.
 package fair
 
 import (
@@ -8,9 +8,9 @@ import (
 	"sync"
 )
 
-// Conns is a set of connections with a limit.
+// Conns is a set of connections with a limit. It is safe for concurrent use.
 type Conns struct {
-	// Set these before the first Add.
+	// Limit is the most connections in the set. Set it and Evicted before the first Add.
 	Limit   int
 	Evicted func(net.Conn) // Evicted receives each connection that is closed for a new one. It may be nil.
 
@@ -20,11 +20,11 @@ type Conns struct {
 
 type connection struct {
 	net.Conn
-	host string // host caches the result of Host, because a flood must not cost much.
+	host string // host caches the result of Host, so that evictions stay cheap in a flood.
 }
 
-// Add adds a connection. If there are too many now, it closes and returns the oldest one of
-// the host that has the most.
+// Add adds a connection. If the set then exceeds its limit, Add closes and returns the oldest connection of the host that has the
+// most.
 func (c *Conns) Add(conn net.Conn) (closed net.Conn) {
 	added := connection{conn, Host(conn)}
 	c.mu.Lock()
@@ -77,8 +77,7 @@ func (c *Conns) Close() {
 	}
 }
 
-// Host returns the remote host of a connection. For IPv6 this is the /64 network, because one
-// host may have all addresses of that.
+// Host returns the remote host of a connection. For IPv6 this is the /64 network, because one host may use all of its addresses.
 func Host(c net.Conn) string {
 	address := c.RemoteAddr().String()
 	host, _, err := net.SplitHostPort(address)

@@ -4,17 +4,17 @@ import "time"
 
 const (
 	paceSlice   = 2 * time.Millisecond
-	lateWake    = 2 * time.Millisecond // a nap that ends so much too late shows that the cores are busy
+	lateWake    = 2 * time.Millisecond // A nap that ends later than planned by this much shows that the cores are busy.
 	longestNap  = 20 * time.Millisecond
 	longestRest = 200 * time.Millisecond
 )
 
-// Pacer makes an operator's long job, such as an import, give way to decisions. The job runs in slices of two milliseconds, and takes
-// two thirds of a core at most, or a fifth while the cores are busy, as they are with the garbage collector. [Yield] is not enough:
-// it leaves the core busy, and Go then reads the network only every 10 ms. The zero Pacer is ready.
+// Pacer makes an operator's long job, such as an import, give way to decisions. The job runs in slices of two milliseconds. It
+// takes at most two thirds of a core, or a fifth while the cores are busy, for example with garbage collection. [Yield] is not
+// enough: it leaves the core busy, and Go then polls the network only every 10 ms. The zero Pacer is ready to use.
 //
-// The pauses make an import about a third longer. With only the shortest ones, the p99 of decisions on a node with one core
-// is about twenty times as high.
+// The pauses make an import about a third longer. Without the longer pauses for busy cores, the p99 of decisions on a node with
+// one core is about twenty times as high.
 type Pacer struct {
 	awake time.Time           // awake is when the present slice began. It is zero before the first Rest.
 	steps uint8               // steps counts the calls of Step, and wraps around.
@@ -43,7 +43,7 @@ func (p *Pacer) Rest() {
 	p.awake = time.Now()
 }
 
-// Step is Rest for elements that take hardly longer than reading the clock. It reads it for one in 256.
+// Step is Rest for loops whose elements take hardly longer than reading the clock. It reads the clock only at every 256th call.
 func (p *Pacer) Step() {
 	if p.steps++; p.steps == 0 {
 		p.Rest()

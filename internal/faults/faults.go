@@ -1,4 +1,4 @@
-// Package faults keeps the faults of a node until they are mended.
+// Package faults keeps the faults of a node until they are fixed.
 package faults
 
 import (
@@ -14,35 +14,37 @@ type Kind string
 
 // The faults that a node notices about itself.
 const (
-	Alone       Kind = "alone"       // it has seeds, but sees no other member; or none can call it
-	Certificate Kind = "certificate" // its certificate expires soon, or has expired
-	Clock       Kind = "clock"       // its clock differs from those of the others by more than 2 seconds
-	Credentials Kind = "credentials" // it refused or cannot read a secret, tokens or certificate file
-	Full        Kind = "full"        // it has no room for new buckets, or is crowded with counters
-	Inert       Kind = "inert"       // its policy cannot apply some overrides
-	InMemory    Kind = "in_memory"   // there are overrides, but no member has a disk
-	Lost        Kind = "lost"        // it has opened partitions without their counts
-	Namespace   Kind = "namespace"   // it rejects calls whose namespace is unknown, missing, or not that of their token
-	NearBound   Kind = "near_bound"  // overrides, names, history or blocks have used nine tenths of a bound
-	NoHeadroom  Kind = "no_headroom" // it would be full or nearly full without one of the other members
-	Overloaded  Kind = "overloaded"  // calls wait long for their turn
-	Policy      Kind = "policy"      // it refused or cannot read a policy file, or has no files for Envoy
-	Records     Kind = "records"     // it cannot save its records, or their file was damaged or lost
-	Snapshot    Kind = "snapshot"    // it cannot save its buckets
-	Unheld      Kind = "unheld"      // it has found no holder for some of its partitions for seconds
-	Webhook     Kind = "webhook"     // it cannot deliver notices in time, or has dropped some
+	Alone       Kind = "alone"       // The node has seeds but sees no other member, or no member can call it.
+	Certificate Kind = "certificate" // Its certificate expires soon, or has expired.
+	Clock       Kind = "clock"       // Its clock differs from the other nodes' clocks by more than 2 seconds.
+	Credentials Kind = "credentials" // It has refused or cannot read a secret, tokens or certificate file.
+	Full        Kind = "full"        // It has no capacity for new counts, or is crowded with counters.
+	Inert       Kind = "inert"       // Its policy cannot apply some overrides.
+	InMemory    Kind = "in_memory"   // There are overrides, but no member has a disk.
+	Lost        Kind = "lost"        // It has opened partitions without their counts.
+	Namespace   Kind = "namespace"   // It rejects calls whose namespace is unknown, missing, or not that of their token.
+	NearBound   Kind = "near_bound"  // Overrides, names, history or blocks have used nine tenths of a bound.
+	NoHeadroom  Kind = "no_headroom" // It would be full or nearly full without one of the other members.
+	Overloaded  Kind = "overloaded"  // Calls wait long for their turn.
+	Policy      Kind = "policy"      // It has refused or cannot read a policy file, or has no files for Envoy.
+	Records     Kind = "records"     // It cannot save its records, or their file was damaged or lost.
+	Snapshot    Kind = "snapshot"    // It cannot save its counts.
+	Unheld      Kind = "unheld"      // It has found no holder for some of its partitions for several seconds.
+	Webhook     Kind = "webhook"     // It cannot deliver notices in time, or has dropped some.
 
-	// ReplacedQuota means that an edit of the policy has left the counts of a running quota behind.
+	// ReplacedQuota means that an edit of the policy has replaced a running quota, so its counts no longer apply.
 	ReplacedQuota Kind = "replaced_quota"
 )
 
 // The faults that a node notices about other members.
 const (
-	Failed      Kind = "failed"       // the member is dead, or cut off
-	Slow        Kind = "slow"         // the member is silent or slow, so its replicas decide
-	OtherPolicy Kind = "other_policy" // the member decides by another policy
-	OtherSecret Kind = "other_secret" // a seed has another secret, so it counts apart
-	Absent      Kind = "absent"       // no member answers at the address of a seed; about itself: it sees fewer than it expects
+	Failed      Kind = "failed"       // The member is dead, or cut off.
+	Slow        Kind = "slow"         // The member is silent or slow, so its replicas decide.
+	OtherPolicy Kind = "other_policy" // The member decides by another policy.
+	OtherSecret Kind = "other_secret" // A seed has another secret, so it counts separately.
+	// Absent means that no member answers at the address of a seed. As a node's own fault, it means that the node sees fewer
+	// members than it expects.
+	Absent Kind = "absent"
 )
 
 // Own returns the kinds that a node notices about itself.
@@ -56,7 +58,7 @@ func Own() []Kind {
 // Fault is one thing that is wrong with a member.
 type Fault struct {
 	Kind  Kind      `json:"kind"`
-	Text  string    `json:"text"` // what is wrong, what follows from it, and what to do
+	Text  string    `json:"text"` // Text says what is wrong, what follows from it, and what to do.
 	Since time.Time `json:"since,omitzero"`
 }
 
@@ -67,7 +69,7 @@ type Board struct {
 	faults map[Kind]Fault
 }
 
-// Report puts a fault on the board. If the board has the kind already, Report changes its text.
+// Report puts a fault on the board. If the board already has a fault of that kind, Report changes its text and keeps its time.
 func (b *Board) Report(kind Kind, text string, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -9,8 +9,8 @@ func IsHostHeader(name string) bool {
 	return strings.EqualFold(name, "Host") || strings.EqualFold(name, "X-Forwarded-Host")
 }
 
-// Host returns the host name in such a header in lower case, without port and final dot. Servers ignore those differences
-// when they choose a site, so each spelling would otherwise have a fresh limit.
+// Host returns the host name in a Host or X-Forwarded-Host header, in lower case and without port and final dot. Servers ignore
+// those differences when they choose a site, so a visitor could otherwise get a fresh limit with each spelling.
 //
 // Some proxies append to X-Forwarded-Host. If the list has different names, the visitor may have written one, and ok is false.
 func Host(header string) (host string, ok bool) {
@@ -24,7 +24,8 @@ func Host(header string) (host string, ok bool) {
 	return host, true
 }
 
-// hostName does not check the port, because nginx accepts any text after the colon.
+// hostName returns the normalized host of an authority. It does not validate the port, because nginx accepts any text after the
+// colon.
 func hostName(authority string) string {
 	name, _, _ := strings.Cut(authority, ":")
 	if end := strings.IndexByte(authority, ']'); end > 0 && authority[0] == '[' { // an IPv6 address

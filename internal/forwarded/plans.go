@@ -15,12 +15,13 @@ func Flags(header string) iter.Seq[string] {
 	return names(header, func(r rune) bool { return r == ',' })
 }
 
-// Scopes is like [Flags], but spaces also separate the names of a list, as they do OAuth's scopes.
+// Scopes is like [Flags], but spaces also separate the names in a list, as in OAuth's scopes.
 func Scopes(header string) iter.Seq[string] {
 	return names(header, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
 }
 
-// names never splits an element of an array, because a visitor may be able to name a group "a,PRO,b".
+// names yields the elements of a header that is a JSON array, or else the header's parts between separators. It never splits an
+// element of an array, because a visitor may be able to name a group "a,PRO,b".
 func names(header string, isSeparator func(rune) bool) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		if elements, isArray := decodeArray(header); isArray {
@@ -42,7 +43,7 @@ func names(header string, isSeparator func(rune) bool) iter.Seq[string] {
 // decodeArray reads a header that is a JSON array as a whole, either plain or in base64. Envoy copies a JWT's list that way.
 // The base64 must have its padding, or the plan W10 would be an empty array.
 func decodeArray(header string) (elements []any, isArray bool) {
-	if strings.HasPrefix(header, "W") { // as "[" does in base64
+	if strings.HasPrefix(header, "W") { // The base64 of a text that begins with "[" begins with "W".
 		decoded, err := base64.StdEncoding.DecodeString(header)
 		if err != nil {
 			return nil, false
@@ -53,6 +54,6 @@ func decodeArray(header string) (elements []any, isArray bool) {
 		return nil, false
 	}
 	var decoded []any
-	err := json.Unmarshal([]byte(header), &decoded, jsontext.AllowInvalidUTF8(true)) // a group's name may be in Latin-1
+	err := json.Unmarshal([]byte(header), &decoded, jsontext.AllowInvalidUTF8(true)) // A group's name may be in Latin-1.
 	return decoded, err == nil
 }

@@ -1,4 +1,4 @@
-// Package hosts turns what an operator writes for a host, a name or a network, into an IP address of this machine.
+// Package hosts turns a host name or a network that an operator has configured into an IP address of this machine.
 package hosts
 
 import (
@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// LookupTimeout is the most that a look-up ever gets. It exceeds the timeouts of the system's resolver, which waits 5 s
+// LookupTimeout is the longest time that a DNS lookup may take. It exceeds the timeouts of the system's resolver, which waits 5 s
 // for each silent name server, and does so again for each search domain.
 const LookupTimeout = 4 * time.Minute
 
@@ -32,8 +32,9 @@ func Resolve(ctx context.Context, host string) ([]netip.Addr, error) {
 	return ips, err
 }
 
-// Choose returns the address of a host at which others best reach a listener: the one that it is bound to, or else
-// the first of this machine that is not loopback, or else any other, or else the first.
+// Choose returns the address among ips at which other nodes best reach a listener. In order of preference, that is the address to
+// which the listener is bound, the first address of this machine that is not loopback, the first other address that is not
+// loopback, and the first of all.
 func Choose(ips []netip.Addr, listener string) netip.Addr {
 	bound, _ := netip.ParseAddrPort(listener)
 	if slices.Contains(ips, bound.Addr()) {
@@ -63,7 +64,7 @@ func Own() ([]netip.Addr, error) {
 	return slices.Compact(own), nil
 }
 
-// In returns the one address among those of this machine that lies in the network.
+// In returns the address among own that lies in the network. It fails unless there is exactly one.
 func In(network netip.Prefix, own []netip.Addr) (netip.Addr, error) {
 	inside := slices.DeleteFunc(slices.Clone(own), func(ip netip.Addr) bool { return !network.Contains(ip) })
 	switch len(inside) {

@@ -14,7 +14,8 @@ const (
 	Other    = "(other)"
 )
 
-// Set admits the first labels that it sees. The zero Set is empty. It is safe for concurrent use.
+// Set admits the first labels that it sees, up to a limit, and never forgets one. The zero Set is empty. It is safe for
+// concurrent use.
 type Set[L comparable] struct {
 	mu       sync.Mutex
 	admitted map[L]bool

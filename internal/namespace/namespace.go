@@ -1,10 +1,10 @@
-// Package namespace says which names a namespace can have. File names, addresses and tokens all use them.
+// Package namespace defines the valid names of namespaces, which appear in file names, addresses and tokens.
 package namespace
 
 // Default is what people call the namespace of default.yaml. Inside weir its name is empty.
 const Default = "default"
 
-// Rule says in words what [IsName] accepts.
+// Rule describes the names that [IsName] accepts, for error messages.
 const Rule = "up to 32 lower-case letters, digits, - and _, beginning with a letter"
 
 const maxName = 32

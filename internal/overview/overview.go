@@ -13,7 +13,7 @@ type Cluster struct {
 	Epoch     string    `json:"epoch"`           // Epoch is the digest of the view, in hex. It is equal on nodes that agree.
 	Lag       float64   `json:"replication_lag"` // Lag is the age in seconds of this node's oldest change that a replica lacks.
 	Transfers Transfers `json:"transfers"`
-	Faults    []Fault   `json:"faults"`          // Faults has what an operator should mend.
+	Faults    []Fault   `json:"faults"`          // Faults has what an operator should fix.
 	Notes     []Note    `json:"notes,omitempty"` // Notes has what an operator should know.
 	Members   []Member  `json:"members"`
 	Rollback  *Rollback `json:"rollback,omitempty"`
@@ -58,7 +58,7 @@ type Note struct {
 	Text string `json:"text"` // Text has the risk, its cause, and what to do.
 }
 
-// Fault is a fault with the name of the member that has it. The text continues the name.
+// Fault is a fault with the name of the member that has it. The name and the text together form a sentence.
 type Fault struct {
 	Member string `json:"member"`
 	faults.Fault

@@ -7,7 +7,7 @@ type Refusals struct {
 	Seconds   int64      `json:"seconds"` // Seconds is the time over which the next three fields count, on all nodes.
 	Decided   uint64     `json:"decided"`
 	Refused   uint64     `json:"refused"`
-	Shadow    uint64     `json:"shadow"`             // Shadow counts the refusals that buckets in shadow mode have left out.
+	Shadow    uint64     `json:"shadow"`             // Shadow counts the requests that buckets in shadow mode would have refused.
 	Exhausted *Exhausted `json:"exhausted,omitzero"` // Exhausted is nil if no bucket is reported.
 
 	// Dropped counts the takes that each node has dropped in the last ten minutes.
@@ -30,7 +30,7 @@ type PolicyAge struct {
 	Changed bool      `json:"changed"` // Changed is false if the nodes started at Since, and know of no earlier policy.
 }
 
-// Exhausted counts the customers whom a reported bucket refuses.
+// Exhausted counts the customers that a reported bucket refuses now.
 type Exhausted struct {
 	Customers int `json:"customers"`
 	Of        int `json:"of"` // Of is the number of customers whose counts were read.

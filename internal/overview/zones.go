@@ -10,7 +10,7 @@ import (
 // ZoneNotes returns the reasons why the loss of one availability zone would harm the cluster. It returns
 // none if no member has a zone. replicas and expect are the settings of the node that answers.
 //
-// They are no faults, because a platform may state the zone of a cluster that is meant to have only one.
+// These reasons are notes, not faults, because a platform may set the zone of a cluster that is meant to have only one.
 func ZoneNotes(members []Member, replicas, expect int) (notes []Note) {
 	if !slices.ContainsFunc(members, func(m Member) bool { return m.Zone != "" }) {
 		return nil

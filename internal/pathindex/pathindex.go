@@ -1,5 +1,5 @@
-// Package pathindex finds the few patterns of paths that may share a path with another, so that comparing two lists of
-// routes does not take every pair.
+// Package pathindex finds the few path patterns that may match the same path as a given pattern. So comparing two lists of routes
+// need not look at every pair.
 package pathindex
 
 import (
@@ -10,10 +10,10 @@ import (
 // Any stands for a segment with any value.
 const Any = ""
 
-// Pattern describes paths. Letter case does not matter, nor does a slash at the end.
+// Pattern matches a set of paths. Letter case does not matter, nor does a slash at the end.
 type Pattern struct {
 	Segments []string
-	Open     bool // further segments may follow
+	Open     bool // Open is true if further segments may follow.
 }
 
 // OfRoute returns the pattern of a route's path, such as /orgs/:org/*.
@@ -43,7 +43,7 @@ type size struct {
 	open     bool
 }
 
-// meets reports whether a path can have both sizes.
+// meets reports whether one path can match patterns of both sizes.
 func (s size) meets(other size) bool {
 	if s.segments < other.segments {
 		return s.open
@@ -80,7 +80,8 @@ func (x *Index) Add(number int, p Pattern) {
 	}
 }
 
-// Candidates returns the sorted numbers of all patterns that share a path with p, and perhaps of some others.
+// Candidates returns the sorted numbers of all patterns that match some path which p also matches. The result may include other
+// patterns, too.
 func (x *Index) Candidates(p Pattern) (numbers []int) {
 	for s, g := range x.groups {
 		if s.meets(size{len(p.Segments), p.Open}) {
@@ -91,7 +92,7 @@ func (x *Index) Candidates(p Pattern) (numbers []int) {
 	return slices.Compact(numbers)
 }
 
-// withRarest returns the patterns that accept the segment which the fewest accept.
+// withRarest finds the segment that the fewest patterns of the group accept, and returns those patterns.
 func (g *group) withRarest(segments []string) []int {
 	equal, variable := g.all, []int(nil)
 	for i, segment := range segments {

@@ -1,5 +1,5 @@
-// Package query describes what nodes ask each other, apart from decisions. The package that answers a query declares it
-// once, and uses that value both to answer and to ask.
+// Package query defines typed questions that nodes ask each other, apart from decisions. The package that answers a query
+// declares it once, and uses that value both to answer and to ask.
 //
 // The subject and the texts travel between nodes, so they must stay readable for the latest release.
 package query
@@ -31,7 +31,8 @@ type Server interface {
 // Handler answers the text of a question.
 type Handler func(ctx context.Context, text string) (string, error)
 
-// Handle has the server answer the query. Call it before the cluster opens. answer must return soon after its context ends.
+// Handle registers answer as the server's handler for the query. Call it before the cluster opens. answer must return soon after
+// its context ends.
 func (q Query[Q, A]) Handle(s Server, answer func(context.Context, Q) (A, error)) {
 	s.HandleQueries(q.subject, func(ctx context.Context, text string) (string, error) {
 		question, err := q.question.Decode(text)
@@ -67,10 +68,10 @@ type Members interface {
 	QueryAll(ctx context.Context, subject, text string) (answers map[string]string, silent []string)
 }
 
-// AskAll asks all other living members at the same time, and returns their answers by name. silent has the sorted
-// names of those that have sent no valid answer in time.
+// AskAll asks all other living members concurrently, and returns their answers by name. silent has the sorted names of the
+// members that have sent no valid answer in time.
 func (q Query[Q, A]) AskAll(ctx context.Context, m Members, question Q) (answers map[string]A, silent []string) {
-	text, _ := q.question.Encode(question) // after an error the members reject the text, and so are silent
+	text, _ := q.question.Encode(question) // After an error the members reject the text, and so count as silent.
 	texts, silent := m.QueryAll(ctx, q.subject, text)
 	answers = make(map[string]A)
 	for name, text := range texts {
@@ -91,7 +92,7 @@ type Codec[T any] struct {
 }
 
 var (
-	// Text sends a string as it is. A query that has nothing to say sends an empty one.
+	// Text sends a string unchanged. A query without a question or an answer sends an empty string.
 	Text = Codec[string]{unchanged, unchanged}
 	// Number sends a decimal number.
 	Number = Codec[int]{func(n int) (string, error) { return strconv.Itoa(n), nil }, strconv.Atoi}

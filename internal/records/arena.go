@@ -2,10 +2,10 @@ package records
 
 import "strings"
 
-// A node can have millions of names. As objects of their own, they would cost each run of the garbage collector two
-// cache misses apiece, and decisions would wait for it. So each branch copies its names into a few large blocks.
+// A node can have millions of names. As separate objects, each would cost every run of the garbage collector two cache misses,
+// and decisions would wait for the collector. So each branch copies its names into a few large blocks.
 
-// arena is the memory of the names in a branch. Set.writing guards it.
+// arena holds the blocks with the names of one branch. Set.writing guards it.
 type arena struct {
 	open    *strings.Builder // open is the block to which pack appends. It is nil before the first name.
 	written int              // written is the number of bytes in all blocks.
@@ -14,9 +14,11 @@ type arena struct {
 
 const maxBlock = 256 << 10
 
+// isPacked reports whether e belongs in an arena. Only names do.
 func isPacked(e Entry) bool { return e != "" && e.table() == Names }
 
-// pack returns a copy of e. If it needs a new block, it leaves further bytes free there, as far as maxBlock allows.
+// pack copies e into the arena, and returns the copy. If it needs a new block, it reserves further bytes there for later entries,
+// as far as maxBlock allows.
 func (a *arena) pack(e Entry, further int) Entry {
 	if a.open == nil || a.open.Cap()-a.open.Len() < len(e) {
 		a.open = new(strings.Builder)
@@ -28,7 +30,7 @@ func (a *arena) pack(e Entry, further int) Entry {
 	return Entry(a.open.String()[start:])
 }
 
-// exchange accounts for the entry that leaves a slot, and returns what to store for the one that arrives. Either may be empty.
+// exchange notes that the entry old is replaced by e, and returns the form of e to store. Either entry may be empty.
 func (a *arena) exchange(old, e Entry) Entry {
 	if isPacked(old) {
 		a.dead += len(old)
@@ -39,11 +41,12 @@ func (a *arena) exchange(old, e Entry) Entry {
 	return e
 }
 
-// compact moves the names of a branch to new blocks if 6 to 25 % of the old ones is dead. The watchers get these names
-// again, so that they too let the old blocks go. The caller must hold writing.
+// compact moves the names of a branch to new blocks, once the dead part of the old blocks exceeds a threshold of 6 to 25 %. The
+// watchers get the moved names again, so that they too release the old blocks. The caller must hold writing.
 func (s *Set) compact(branch int, c *changes) {
 	a := &s.arenas[branch]
-	// Branches fill evenly. With one threshold, all would be copied at once, before the collector can free any.
+	// Branches fill evenly, so each has its own threshold. With a common one, all branches would be copied at once, before the
+	// collector could free any old block.
 	tolerated := a.written / 1024 * (64 + 3*(branch%64))
 	if a.dead <= tolerated {
 		return
@@ -65,5 +68,6 @@ func (s *Set) compact(branch int, c *changes) {
 		}
 		s.mu.Unlock()
 	}
-	s.notifyWatchers(c) // at once, because one batch can compact all branches
+	// Notify the watchers now, so that they release the old blocks: one batch can compact all branches.
+	s.notifyWatchers(c)
 }

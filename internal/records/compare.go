@@ -1,15 +1,15 @@
 package records
 
-// Standing says what [Set.Merge] would do with an entry.
+// Standing describes what [Set.Merge] would do with an entry.
 type Standing uint8
 
 const (
-	Moot       Standing = iota // it is a removal, and changes no record in force
-	Adds                       // it is in force, and the set has nothing under its key
-	Changes                    // it replaces or removes what the set has
-	Present                    // the set has it
-	Superseded                 // the set has a later change
-	Expired
+	Moot       Standing = iota // The entry is a removal, and changes no record in force.
+	Adds                       // The entry is in force, and the set has nothing under its key.
+	Changes                    // The entry replaces or removes what the set has.
+	Present                    // The set already has the entry.
+	Superseded                 // The set has a later change.
+	Expired                    // The entry is no longer in force, and changes no record in force.
 )
 
 // Record decodes the entry.

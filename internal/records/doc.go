@@ -1,26 +1,28 @@
 // Package records implements a replicated set of records, of which every node has a full copy. The package
 // does no I/O, and knows nothing of what the records mean.
 //
-// A set has one record for each table and key: that of the latest change, by the rules of [Change]. So all
-// nodes end with the same set, in whatever order and how often they merge each other's records.
+// A set has one record for each table and key. The latest change wins, by the rules of [Change]. So all nodes end with the same
+// set, regardless of the order and the number of times in which they merge each other's records.
 //
 // # In a cluster
 //
-// Records are overrides, the names of reported customers, and the history. Any node takes a write, and sends it to all
-// others. The write is durable when two disks have it, or the disk of the only node. It applies even if it is not, and
-// both sides of a network split can write. A batch is checked whole but stored record by record, so a part of one that
-// got no answer may have applied.
+// Records are overrides, the names of reported customers, and the history. Any node accepts a write, and sends it to all others.
+// The write is durable when two disks have it, or the disk of the only node. It applies even if it is not durable, and both sides
+// of a network split can write. A batch is validated as a whole but stored record by record, so a batch that got no answer may
+// have applied in part.
 //
 // Nodes compare their records once a second, and fetch what they lack. A starting node stays unready until it has the
 // overrides, unless the nodes that have them are silent for 3 seconds.
 //
 // # Bounds
 //
-// A cluster keeps 1,048,576 overrides and three times as many names, and 512 MiB of each and of the history. A size counts
-// keys, values, and 48 bytes for each record or marker. A key has at most 4 KiB, and a value 16 KiB. Reported customers
-// are also bounded by --max-buckets, and to as many as can have two names of the average size. In a month's first days a
-// customer still has the names of two earlier months; if a third would not fit for every known customer, new ones get none.
-// The smallest node's memory lowers the size of the names, but only for those that a node records itself.
+// A cluster keeps 1,048,576 overrides and three times as many names. Overrides, names and history may each take 512 MiB. A size
+// counts keys, values, and 48 bytes for each record or marker. A key has at most 4 KiB, and a value 16 KiB.
+//
+// The number of reported customers is also bounded by --max-buckets, and each must have space for two names of the average size.
+// In the first days of a month, a customer still has the names of two earlier months. If a third name would not fit for every
+// known customer, new customers get none. The smallest node's memory lowers the bound on the names' size, but only for the names
+// that a node writes itself.
 //
 // A write that would exceed a bound is refused whole, but a removal always works, and a block works up to twice the
 // bounds. Writes on different nodes can together exceed a bound. The nodes then keep everything, and refuse to grow
@@ -28,15 +30,15 @@
 //
 // # Format
 //
-// On disk and between nodes, a chunk is a series of entries, each after its size in 2 bytes, big-endian. [Entry] has
-// the layout. Its table is 0 for overrides, and 1 for names and the history (see [HistoryPrefix]). Of several entries
-// with one table and key, the latest wins, and then the one whose node has the highest boot number.
+// On disk and between nodes, a chunk is a series of entries, each preceded by its size in 2 bytes, big-endian. [Entry] has the
+// layout. An entry's table is 0 for overrides, and 1 for names and the history (see [HistoryPrefix]). Of several entries with the
+// same table and key, the latest wins. In a tie, the entry whose node has the highest boot number wins.
 //
 // # Markers
 //
-// A removal is a change too. It leaves a marker, so that a node that missed it cannot bring the record back. An
-// expired override is its own marker, because it may have replaced one without an end. The set drops markers
-// after [Retention], and names and history when they expire. The removal of a name may state an earlier expiry for its marker.
+// A removal is a change too. It leaves a marker (a tombstone), so that a node that missed the removal cannot bring the record
+// back. An expired override is its own marker, because it may have replaced a permanent one. The set drops markers after
+// [Retention], and drops names and history when they expire. The removal of a name may set an earlier expiry for its marker.
 //
 // # Digests
 //

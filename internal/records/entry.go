@@ -25,9 +25,10 @@ type Entry string
 
 const (
 	headSize = 28
-	overhead = 48 // about the head and the slot
+	overhead = 48 // bytes that an entry takes besides its key and value: about its head and its cell
 
-	// latest is the last instant of a change or an expiry. It leaves room for additions.
+	// latest is the last valid instant of a change or an expiry. It is far enough below the maximum that additions do not
+	// overflow.
 	latest = 1<<63 - 1<<56
 	never  = math.MaxInt64
 )
@@ -45,7 +46,7 @@ func encode(r *Record) Entry {
 	return Entry(string(head) + r.Key + r.Value)
 }
 
-// micros encodes an expiry.
+// micros encodes an expiry as Unix microseconds. Only the zero time, which means never, becomes 0.
 func micros(t time.Time) int64 {
 	if t.IsZero() {
 		return 0
@@ -71,13 +72,12 @@ func (e Entry) record() Record {
 	return r
 }
 
-// beats reports whether e replaces other. The bytes break a tie, so that even two nodes with one boot
-// number converge.
+// beats reports whether e replaces other. The bytes break a tie, so that even two nodes with the same boot number converge.
 func (e Entry) beats(other Entry) bool {
 	return cmp.Or(e.change().Compare(other.change()), cmp.Compare(e, other)) > 0
 }
 
-// inForce reports whether e is neither removed nor expired. Like all instants below, now is in microseconds.
+// inForce reports whether e is neither removed nor expired. Like all instants below, now is in Unix microseconds.
 func (e Entry) inForce(now int64) bool {
 	return !e.removed() && now < cmp.Or(e.expires(), never)
 }
@@ -102,7 +102,7 @@ func (e Entry) due(now int64) int64 {
 	return e.keepUntil()
 }
 
-// size returns what e adds to its table. The empty entry adds nothing.
+// size returns what e adds to the size of its table. The empty entry adds nothing.
 func (e Entry) size(now int64) Size {
 	switch bytes := len(e) - headSize + overhead; {
 	case e == "":
@@ -132,8 +132,8 @@ const MaxEntry = 2 + headSize + MaxKey + MaxValue
 
 var chunkBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
-// Chunks encodes entries for [Decode]. A chunk ends with the entry that takes it to size bytes, and is
-// valid until the next one, or the end of the loop.
+// Chunks encodes entries for [Decode]. A chunk ends with the entry that takes it to size bytes. Its memory is reused, so it is
+// valid only until the next chunk, or the end of the loop.
 func Chunks(entries iter.Seq[Entry], size int) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		buffer := chunkBuffers.Get().(*[]byte)
@@ -167,7 +167,7 @@ func Decode(chunk string) ([]Entry, error) {
 	return entries, err
 }
 
-// Split is like Decode, but the entries share the chunk's memory. Clone those that a set may keep.
+// Split is like Decode, but the entries share the chunk's memory. Clone each entry that a set may keep.
 func Split(chunk string) ([]Entry, error) {
 	count := 0
 	for rest := chunk; rest != ""; count++ {

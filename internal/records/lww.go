@@ -4,12 +4,13 @@ import "cmp"
 
 // This file has the rules by which replicated sets order writes: the last writer wins.
 //
-// Clocks decide which of two writes is later, and they may differ. But a write is always later than
-// the one that it replaces on its node.
+// The nodes' clocks decide which of two writes is later, and clocks may differ. But a write always wins over the write that it
+// replaces on its own node.
 
 // Change identifies one write to an entry.
 type Change struct {
-	At int64  // At is the Unix time of the write in nanoseconds. After delays it so that it wins over the previous write.
+	// At is the Unix time of the write in nanoseconds. [Change.After] may delay it, so that it wins over the previous write.
+	At int64
 	By uint64 // By is the boot number of the writing node. It breaks ties.
 }
 

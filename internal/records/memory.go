@@ -6,16 +6,16 @@ import (
 	"sync/atomic"
 )
 
-// Memory is what a node knows of the members' memory, in bytes. Each member keeps all records, so the smallest decides
-// how many names fit. An amount of 0 is unknown. Memory is safe for concurrent use.
+// Memory has the amount of memory of each member, in bytes. Each member keeps all records, so the smallest member determines how
+// many names fit. An amount of 0 means unknown. Memory is safe for concurrent use.
 type Memory struct {
 	own, least atomic.Int64
 
 	mu     sync.Mutex
-	others map[string]int64 // by name
+	others map[string]int64 // others has the other members' memory by name. mu protects it.
 }
 
-// Memory returns the memory of the nodes that keep the set. The set itself ignores it, so a file always loads whole.
+// Memory returns the memory of the nodes that keep the set. The set itself enforces no bound by it, so a file always loads whole.
 func (s *Set) Memory() *Memory { return &s.memory }
 
 // SetOwn sets the memory of this node. Call it before the node starts.
@@ -30,8 +30,8 @@ func (m *Memory) Own() int64 { return m.own.Load() }
 // Least returns the memory of the smallest member.
 func (m *Memory) Least() int64 { return m.least.Load() }
 
-// Learn notes what members have stated, and forgets former members. One that has failed or is silent still counts,
-// because it fetches all records when it returns.
+// Learn stores the amounts that members have reported, and forgets former members. A member that has failed or is silent still
+// counts, because it fetches all records when it returns.
 func (m *Memory) Learn(stated map[string]int64, isMember func(name string) bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

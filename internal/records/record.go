@@ -12,19 +12,19 @@ type Table uint8
 
 // The tables. The numbers of the stored ones are part of the file format.
 const (
-	Overrides Table = 0 // what operators have decided about customers
-	Names     Table = 1 // the readable keys of reported counters
-	History   Table = 2 // who has changed what; see [HistoryPrefix]
+	Overrides Table = 0 // Overrides has operators' settings for single customers.
+	Names     Table = 1 // Names has the readable keys of reported counters.
+	History   Table = 2 // History has the changes to customers. See [HistoryPrefix].
 
 	tables       = 3
 	storedTables = 2
 )
 
-// HistoryPrefix begins the keys of [History], and no others. On disk and between nodes, the history is part of [Names].
-// The prefix is longer than the key of a name.
+// HistoryPrefix begins all keys of [History], and no other keys. On disk and between nodes, the history is part of [Names], so
+// only the prefix distinguishes the two. It is longer than the key of a name.
 const HistoryPrefix = "weir history\x00"
 
-// stored returns the table whose number and leaves the entries of t have.
+// stored returns the table in which the entries of t are stored: [Names] for the history, and otherwise t.
 func (t Table) stored() Table { return min(t, Names) }
 
 // tableOf is the inverse of [Table.stored].
@@ -41,8 +41,8 @@ func Tables() []Table { return []Table{Overrides, Names, History} }
 // String returns "overrides", "names" or "history".
 func (t Table) String() string { return [tables]string{"overrides", "names", "history"}[t] }
 
-// periods returns how many times [MaxRecords] the table holds. A counter has a name for its running and its previous
-// period, and customers with an override get one in any case.
+// periods returns the table's bound as a multiple of [MaxRecords]. Names need three times as many: a counter has a name for its
+// running period and one for its previous period, and a customer with an override gets a name in any case.
 func (t Table) periods() int { return [tables]int{1, 3, 1}[t] }
 
 // The bounds of one record, in bytes.
@@ -53,15 +53,15 @@ const (
 
 // The bounds of each table. They refuse writes but not merges, so a table can exceed them after a split.
 const (
-	MaxRecords = 1 << 20   // without markers
-	MaxBytes   = 512 << 20 // with markers, see [Size]
+	MaxRecords = 1 << 20   // Markers do not count.
+	MaxBytes   = 512 << 20 // Markers count, as in [Size].
 )
 
-// Retention is how long the set keeps a marker: a year, and some time for clocks that differ.
+// Retention is how long the set keeps a marker: a year, plus a margin for clocks that differ.
 const Retention = 400 * 24 * time.Hour
 
-// historyRetention is how long the set keeps a marker of the [History]. It must outlast the pushes and pulls that are under
-// way. A longer one would defeat the history's bound, and a change that comes back later does no harm.
+// historyRetention is how long the set keeps a marker of the [History]. It must outlast the pushes and pulls that are under way.
+// A longer time would defeat the history's bound, and it does no harm if a dropped change comes back later.
 const historyRetention = time.Minute
 
 var (
@@ -75,7 +75,7 @@ var (
 // an index that keeps them, or parts of them, copies nothing.
 type Record struct {
 	Table   Table
-	Removed bool // Removed makes a write remove the key. It tells a watcher that the key was removed, or has expired.
+	Removed bool // Removed makes a write remove the key. For a watcher, it means that the key was removed or has expired.
 	Urgent  bool // Urgent lets a write take a table to twice its bounds, if all its records for that table are urgent.
 	Key     string
 	Value   string    // Value may have any bytes.

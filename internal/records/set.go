@@ -6,21 +6,22 @@ import (
 	"time"
 )
 
-// Set is the records that one node knows. Use [New] to make one. It is safe for concurrent use.
+// Set holds the records that one node knows. Use [New] to make one. It is safe for concurrent use.
 type Set struct {
 	now     func() time.Time // now is the wall clock.
 	hashKey uint64           // hashKey keys the hashes of keys and entries. It is the same on all nodes.
 	bound   Size             // bound is the size beyond which a table refuses writes. Bound multiplies its Records for the names.
 	memory  Memory
 
-	// writing is held during a change and the calls that report it, and protects the fields up to mu. Its holder may read
-	// the others without mu.
+	// writing is held during a change and the callbacks that report it. It protects the fields from here to mu. A goroutine that
+	// holds it may also read the fields below mu without mu.
 	writing  sync.Mutex
 	watchers [tables][]func([]Record)
 	journal  func([]Entry) // journal receives the entries that the set accepts. It is nil until Journal is called.
 	refused  func(Record)  // refused receives each record that Offer refuses.
 	batch    []Record      // batch is the buffer for calls of watchers. It is empty between them.
-	// swept is the instant of the last sweep, in Unix microseconds. Sizes and watchers tell records from markers as of this instant.
+	// swept is the instant of the last sweep, in Unix microseconds. For sizes and watchers, an entry is a record or a marker as
+	// of this instant.
 	swept  int64
 	due    int64           // due is the instant before which no leaf needs a sweep, in Unix microseconds.
 	arenas [branches]arena // arenas has the memory of each branch's names.
@@ -33,8 +34,8 @@ type Set struct {
 	newest  int64 // newest is the latest Change.At that the set has ever had, or 0.
 }
 
-// New returns an empty set. now is the wall clock. All nodes need the same hashKey, which keeps callers
-// from inventing keys that fill one leaf.
+// New returns an empty set. now is the wall clock. All nodes need the same hashKey. As long as callers do not know it, they
+// cannot invent keys that all fall into one leaf.
 func New(now func() time.Time, hashKey uint64) *Set {
 	return &Set{now: now, hashKey: hashKey, refused: func(Record) {}, bound: Size{Records: MaxRecords, Bytes: MaxBytes}, due: never}
 }
@@ -63,7 +64,7 @@ func (s *Set) All(t Table) iter.Seq[Record] {
 	}
 }
 
-// Expired is like All for the records that have expired after an instant. Their markers still have their values.
+// Expired is like All for the records that have expired since the given instant. Their markers still have their values.
 func (s *Set) Expired(t Table, after time.Time) iter.Seq[Record] {
 	return func(yield func(Record) bool) {
 		then, now := after.UnixMicro(), s.now().UnixMicro()
@@ -75,7 +76,7 @@ func (s *Set) Expired(t Table, after time.Time) iter.Seq[Record] {
 	}
 }
 
-// Entries is like All for the entries of all tables, with their markers.
+// Entries is like All for the entries of all tables, including markers.
 func (s *Set) Entries() iter.Seq[Entry] { return s.entriesOf(0, leaves) }
 
 // entriesIn returns the entries of a table.
@@ -89,7 +90,7 @@ func (s *Set) entriesIn(t Table) iter.Seq[Entry] {
 	}
 }
 
-// entriesOf returns the entries of n leaves.
+// entriesOf yields the entries of n consecutive leaves, beginning with the leaf first.
 func (s *Set) entriesOf(first, n int) iter.Seq[Entry] {
 	return func(yield func(Entry) bool) {
 		var cells []cell

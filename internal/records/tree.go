@@ -8,7 +8,7 @@ import (
 	"github.com/dchest/siphash"
 )
 
-// The shape of the tree of digests. Nodes must agree on it, and on the hashes below.
+// These constants define the shape of the tree of digests. All nodes must agree on them, and on the hashes below.
 const (
 	leavesPerTable  = 4096
 	leavesPerBranch = 64
@@ -18,8 +18,8 @@ const (
 
 // A leaf holds the entries whose keys hash to it.
 type leaf struct {
-	cells  []cell // cells is unsorted, because scanning some hundred hashes costs less than moving pointers.
-	digest uint64 // digest is the sum of the hashes in slots.
+	cells  []cell // cells is unsorted, because scanning a few hundred hashes costs less than moving pointers.
+	digest uint64 // digest is the sum of the hashes in cells.
 	due    int64  // due is the instant before which no entry needs a sweep, in Unix microseconds.
 }
 
@@ -31,9 +31,9 @@ type cell struct {
 
 const keyBits uint64 = 0xffff << 48
 
-// place is where a key is or belongs. It is valid until the leaf changes.
+// place is the position at which a key is, or would be inserted. It is valid until the leaf changes.
 type place struct {
-	leaf, at int // leaf is the number of the leaf, and at the index of entry among its slots.
+	leaf, at int // leaf is the number of the leaf, and at is the index of entry among its cells.
 	keyHash  uint64
 	entry    Entry // entry is empty if the set lacks the key.
 }
@@ -42,7 +42,7 @@ func (s *Set) hash(text string) uint64 {
 	return siphash.Hash(s.hashKey, 0, unsafe.Slice(unsafe.StringData(text), len(text)))
 }
 
-// leaf returns a leaf for reading. A branch is allocated with its first record.
+// leaf returns a copy of a leaf for reading. It is empty if the branch is not allocated yet. The caller must hold mu or writing.
 func (s *Set) leaf(i int) leaf {
 	if branch := s.leaves[i/leavesPerBranch]; branch != nil {
 		return branch[i%leavesPerBranch]
@@ -50,7 +50,7 @@ func (s *Set) leaf(i int) leaf {
 	return leaf{}
 }
 
-// appendCells appends the slots of a leaf.
+// appendCells appends the cells of a leaf, so that the caller can read them without a lock.
 func (s *Set) appendCells(cells []cell, leaf int) []cell {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -61,7 +61,7 @@ func leafOf(t Table, keyHash uint64) int {
 	return int(t.stored())*leavesPerTable + int(keyHash%leavesPerTable)
 }
 
-// find returns the place of a key. The caller must hold one of the locks.
+// find returns the place of a key. The caller must hold mu or writing.
 func (s *Set) find(t Table, key string) place {
 	hash := s.hash(key)
 	p := place{leaf: leafOf(t, hash), keyHash: hash}
@@ -74,8 +74,9 @@ func (s *Set) find(t Table, key string) place {
 	return p
 }
 
-// Ref refers to the key of an entry, and keeps none of its memory. A few keys can share one.
-type Ref uint32 // the leaf, and the keyBits of the slot
+// Ref is a compact reference to the key of an entry, which does not keep the entry in memory. It has the number of the leaf,
+// and the keyBits of the cell's hash, so a few keys can have the same Ref.
+type Ref uint32
 
 // RefOf returns the reference to an entry's key.
 func (s *Set) RefOf(e Entry) Ref {
@@ -140,7 +141,8 @@ func (s *Set) replace(p place, e Entry) Entry {
 	return e
 }
 
-// withSpareCapacity returns the slots with room for one more. They grow by an eighth, where append would double them.
+// withSpareCapacity returns the cells with capacity for at least one more. It grows them by an eighth, where append would double
+// them.
 func withSpareCapacity(cells []cell) []cell {
 	if len(cells) < cap(cells) {
 		return cells

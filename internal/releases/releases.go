@@ -9,7 +9,7 @@ import (
 //go:embed releases.txt
 var list string
 
-// Numbers and Commits are those of all releases, the oldest first.
+// Numbers and Commits have the version number and the commit of each release, the oldest first.
 var Numbers, Commits = readList()
 
 func readList() (numbers, commits []string) {

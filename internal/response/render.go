@@ -13,7 +13,7 @@ import (
 type Facts struct {
 	Now     time.Time
 	Buckets []Bucket          // Buckets has the buckets that the request has counted in.
-	Main    *Bucket           // Main is the bucket that refuses, or else the tightest. It may be nil.
+	Main    *Bucket           // Main is the bucket that refuses, or else the tightest bucket. It may be nil.
 	Params  map[string]string // Params has the request's params.
 
 	// The following fields describe a refusal. Status is 0 if there is none.
@@ -61,8 +61,8 @@ func (t Template) Render(dst []byte, f *Facts) (_ []byte, complete bool) {
 	return dst, complete
 }
 
-// subject returns the bucket that a placeholder describes, or nil if it describes the refusal. It reports
-// whether that exists.
+// subject returns the bucket that a placeholder describes, or nil if the placeholder describes the refusal or a param. It also
+// reports whether that bucket, refusal or param exists.
 func (p *piece) subject(f *Facts) (*Bucket, bool) {
 	switch {
 	case p.value == param:
@@ -132,7 +132,7 @@ func (p *piece) appendText(dst []byte, f *Facts, b *Bucket) []byte {
 // markupInJSON escapes what a browser could take for markup, even if the JSON is sent under another type.
 var markupInJSON = strings.NewReplacer("<", `\u003c`, ">", `\u003e`, "&", `\u0026`)
 
-// appendParam appends a text that a client has chosen.
+// appendParam appends the value of a param. A client has chosen that text, so it is escaped for its context.
 func (p *piece) appendParam(dst []byte, text string) []byte {
 	switch p.encoding {
 	case inHeader:
@@ -145,7 +145,7 @@ func (p *piece) appendParam(dst []byte, text string) []byte {
 	return append(dst, strings.Map(withoutControl, text)...)
 }
 
-// withoutControl replaces the characters that a terminal would obey.
+// withoutControl replaces a control character, which a terminal might interpret.
 func withoutControl(c rune) rune {
 	if unicode.IsControl(c) {
 		return unicode.ReplacementChar
@@ -160,7 +160,7 @@ func (p *piece) appendEncoded(dst []byte, text string) []byte {
 	if p.encoding != inHeader {
 		return appendEscaped(dst, text)
 	}
-	for _, c := range []byte(text) { // many servers refuse to send other bytes than ASCII
+	for _, c := range []byte(text) { // Many servers refuse to send a header with bytes outside ASCII.
 		if c < ' ' || c > '~' {
 			dst = fmt.Appendf(dst, "%%%02X", c)
 		} else {
@@ -170,7 +170,7 @@ func (p *piece) appendEncoded(dst []byte, text string) []byte {
 	return dst
 }
 
-// percent returns the used share of the limit, rounded down. A limit of 0 is used up.
+// percent returns the used percentage of the limit, rounded down. A limit of 0 counts as used up.
 func (b *Bucket) percent() int64 {
 	if b.Limit == 0 {
 		return 100

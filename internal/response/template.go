@@ -1,5 +1,5 @@
-// Package response implements the templates by which a policy chooses the headers and the refusal that
-// clients see. Their values come from buckets and from the policy. Only params come from a request, and they stay text.
+// Package response implements the templates with which a policy defines the headers and the refusal that clients see. The values
+// of placeholders come from buckets and from the policy. Only params come from a request, and they are always treated as text.
 package response
 
 import (
@@ -11,11 +11,11 @@ import (
 	"strings"
 )
 
-// Format is the section response of a policy.
+// Format is the compiled section "response" of a policy.
 type Format struct {
 	Always  bool     // Always says that every caller gets the X-RateLimit headers.
 	Headers []Header // Headers replaces the X-RateLimit headers, unless it is nil.
-	Fewest  bool     // Fewest says that the tightest bucket is that with the fewest units left, not the smallest share.
+	Fewest  bool     // Fewest makes the tightest bucket the one with the fewest units left, instead of the smallest fraction left.
 
 	Status         int // Status is the status of refusals, or 0 for the default.
 	RefusalHeaders []Header
@@ -36,20 +36,21 @@ type Template []piece
 type piece struct {
 	text  string // text is the literal text, or the name of a param.
 	value value
-	// buckets has the buckets that a placeholder names. It means the first that has counted, or [Facts].Main if it names none.
+	// buckets has the buckets that a placeholder names. The placeholder describes the first of them in which the request has
+	// counted, or [Facts].Main if the list is nil.
 	buckets  []string
 	encoding encoding
 }
 
-// encoding says where a placeholder stands.
+// encoding is the context of a placeholder, which determines how its value is escaped.
 type encoding uint8
 
 const (
 	inHeader encoding = iota
-	inString          // of JSON
-	asValue           // of JSON
+	inString          // inside a JSON string
+	asValue           // as a whole JSON value
 	inText
-	inMarkup // HTML or XML
+	inMarkup // in HTML or XML
 )
 
 // value is what a placeholder stands for.
@@ -68,7 +69,7 @@ const (
 	window
 	cost
 	reset
-	resetUnix // the last number
+	resetUnix // This is the last numeric value. The following ones are texts.
 	resetRFC3339
 	resetHTTP
 	resetDuration
@@ -87,7 +88,7 @@ func Values() []string {
 
 // UnknownError reports an unknown name in a placeholder.
 type UnknownError struct {
-	Kind string // "value" or "bucket"
+	Kind string // Kind is "value" or "bucket".
 	Name string
 }
 
@@ -146,13 +147,13 @@ func parsePlaceholder(name string, isBucket func(string) bool) (p piece, err err
 
 var paramPattern = regexp.MustCompile(`^[A-Za-z_]\w*$`)
 
-// isParam reports whether {params.name} means a param. If a bucket is called params, its values win.
+// isParam reports whether {params.name} means a param. If a bucket is called params, a value of that bucket takes precedence.
 func isParam(name string, isBucket func(string) bool) bool {
 	ofBucket := isBucket("params") && slices.Contains(Values(), name)
 	return paramPattern.MatchString(name) && !ofBucket
 }
 
-// Near returns the buckets that each placeholder near names. The list of a plain {near} is empty.
+// Near returns, for each placeholder near, the buckets that it names. The list for a plain {near} is empty.
 func (t Template) Near() (buckets [][]string) {
 	for _, p := range t {
 		if p.value == near {
@@ -207,6 +208,6 @@ func (t Template) AppendJSON(other Template) Template {
 
 // appendEscaped appends text as a part of a JSON string.
 func appendEscaped(dst []byte, text string) []byte {
-	quoted, _ := jsontext.AppendQuote(dst, text) // replaces invalid UTF-8
+	quoted, _ := jsontext.AppendQuote(dst, text) // AppendQuote replaces invalid UTF-8.
 	return append(quoted[:len(dst)], quoted[len(dst)+1:len(quoted)-1]...)
 }

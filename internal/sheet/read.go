@@ -28,10 +28,10 @@ import (
 // maxTitleLines is how many lines may precede the header.
 const maxTitleLines = 20
 
-// Limits that keep a wrong file from filling the memory. A cell takes far more of it than its separator does.
+// These limits keep a wrong file from filling the memory. A cell takes far more memory than its separator takes in the file.
 const (
-	maxRow     = 1 << 20 // bytes
-	maxColumns = 16_384  // as in spreadsheets
+	maxRow     = 1 << 20 // bytes of one row
+	maxColumns = 16_384  // the limit of spreadsheets
 )
 
 var (
@@ -46,7 +46,7 @@ var ErrNoHeader = errors.New("no header")
 type Reader struct {
 	Header     []string // Header has the trimmed names of the columns. A column without a name has no values.
 	HeaderLine int      // HeaderLine is the number of the header's line, from 1.
-	Guessed    bool     // Guessed says that the file is not Unicode, and is read as Windows-1252.
+	Guessed    bool     // Guessed is true if the file is not Unicode, and is read as Windows-1252.
 
 	csv  *csv.Reader
 	body *body
@@ -76,7 +76,7 @@ func (b *body) Read(p []byte) (int, error) {
 
 // lineOfRow returns the line in which the present row begins, from 1.
 func (b *body) lineOfRow() int {
-	rest := strings.TrimLeft(b.text[b.rowStart:], "\r\n") // package csv skips empty lines
+	rest := strings.TrimLeft(b.text[b.rowStart:], "\r\n") // Package csv skips empty lines.
 	return 1 + strings.Count(b.text[:len(b.text)-len(rest)], "\n")
 }
 
@@ -88,7 +88,8 @@ func NewReader(data []byte, isHeader func(names []string) bool) (*Reader, error)
 		return nil, err
 	}
 	if first, _, _ := strings.Cut(strings.TrimRight(text, "\r\n"), "\n"); strings.Contains(strings.TrimRight(first, "\r"), "\r") {
-		text = strings.ReplaceAll(strings.ReplaceAll(text, "\r\n", "\n"), "\r", "\n") // Excel's "CSV (Macintosh)"
+		// Excel's "CSV (Macintosh)" ends lines with \r.
+		text = strings.ReplaceAll(strings.ReplaceAll(text, "\r\n", "\n"), "\r", "\n")
 	}
 	separators := ",;\t|"
 	for number := 1; number <= maxTitleLines+1 && text != ""; number++ {
@@ -142,7 +143,7 @@ func decode(data []byte) (text string, guessed bool, err error) {
 	if bytes.IndexByte(data, 0) >= 0 {
 		return "", false, fmt.Errorf("line %d: this is binary, or UTF-16 without a byte order mark; save it as CSV UTF-8", lineOf(data, 0))
 	}
-	return strings.TrimSuffix(string(data), "\x1a"), guessed, nil // DOS ends files with that character
+	return strings.TrimSuffix(string(data), "\x1a"), guessed, nil // DOS ends files with that character.
 }
 
 func lineOf(data []byte, c rune) int {
@@ -197,7 +198,7 @@ func (r *Reader) row(cells []string) ([]Cell, error) {
 	return row, nil
 }
 
-// Cell is a cell as the file has it.
+// Cell is the raw text of a cell, as it is in the file.
 type Cell string
 
 // IsEmpty reports whether the cell has only spaces.

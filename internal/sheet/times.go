@@ -11,7 +11,7 @@ import (
 // dayAndMonth matches a date whose order depends on the country.
 var dayAndMonth = regexp.MustCompile(`^(\d\d?)[/-](\d\d?)[/-](\d{4}|\d\d)\b(.*)$`)
 
-// Order is a set of the orders that dates such as 1/4/2027 have shown.
+// Order is a set of the orders of day and month that dates such as 1/4/2027 in one file have shown.
 type Order uint8
 
 // The orders of a date.
@@ -20,10 +20,10 @@ const (
 	MonthFirst
 )
 
-// firstYear is the first year that a date can mean, in two digits. A lower number at its start is no year.
+// firstYear is the earliest two-digit year that a date can mean. A lower number at the start of a date is not a year.
 const firstYear = 26
 
-// OrderOf returns the order that a date must have, or none.
+// OrderOf returns the order of day and month that a date must have, or 0 if the date does not show it.
 func OrderOf(text string) Order {
 	m := dayAndMonth.FindStringSubmatch(strings.TrimSpace(text))
 	if m == nil {
@@ -73,7 +73,7 @@ func ParseTime(text string, zone *time.Location, shown Order) (time.Time, error)
 				}
 				t, err := time.ParseInLocation(date+clock+offset, s, time.UTC)
 				hasShortYear := !strings.Contains(date, "2006")
-				if hasShortYear && t.Year() < 2000 { // Go reads 69 to 99 as years of the last century
+				if hasShortYear && t.Year() < 2000 { // Go reads 69 to 99 as years of the last century.
 					t = t.AddDate(100, 0, 0)
 				}
 				switch {
@@ -89,7 +89,7 @@ func ParseTime(text string, zone *time.Location, shown Order) (time.Time, error)
 	return time.Time{}, fmt.Errorf("%.40q is not a date; write for example 2027-01-04, or 2027-01-04T09:00:00+01:00", text)
 }
 
-// yearFirst rewrites a date whose order depends on the country. It returns other texts as they are.
+// yearFirst rewrites a date whose order depends on the country as year-month-day. It returns other texts unchanged.
 func yearFirst(text string, shown Order) (string, error) {
 	m := dayAndMonth.FindStringSubmatch(text)
 	if m == nil {
@@ -113,8 +113,9 @@ func yearFirst(text string, shown Order) (string, error) {
 	return "", fmt.Errorf("%.40q has two readings; write %s-%02d-%02d or %[2]s-%02[4]d-%02[3]d", text, year, first, second)
 }
 
-// InZone returns the first instant at which clocks in the zone show at least what those in UTC show at wall. Unlike
-// [time.Date], it is exact where summer time skips or repeats an hour, even at midnight.
+// InZone converts a wall-clock time, given as if in UTC, to an instant in the zone. That is the first instant at which the zone's
+// clocks show that time or a later one. Unlike [time.Date], InZone is exact where summer time skips or repeats an hour, even at
+// midnight.
 func InZone(wall time.Time, zone *time.Location) time.Time {
 	const longestOffset = 15 * time.Hour
 	for at := wall.Add(-longestOffset).In(zone); ; {
@@ -122,7 +123,7 @@ func InZone(wall time.Time, zone *time.Location) time.Time {
 		_, end := at.ZoneBounds()
 		reached := wall.Add(-time.Duration(offset) * time.Second).In(zone)
 		switch {
-		case reached.Before(at): // the clocks have skipped it
+		case reached.Before(at): // The zone's clocks have skipped that time.
 			return at
 		case end.IsZero() || reached.Before(end):
 			return reached

@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// amount matches digits, optionally in groups, and a fraction of zeros that cannot be a group.
+// amount matches digits, optionally in groups of thousands. They may end with a fraction of one or two zeros, which cannot be
+// mistaken for a group.
 var amount = regexp.MustCompile(`^\+?(\d+|[1-9]\d{0,2}(?:,\d{2,3})*,\d{3}|[1-9]\d{0,2}(?:\.\d{3})+|\d{1,3}(?:[ _'’\x{a0}\x{202f}\x{2009}]\d{3})+)([.,]00?)?$`)
 
 // ParseAmount reads a whole number of 0 or more, such as 10000, 10,000, 10_000 or 10 000. It refuses

@@ -9,10 +9,10 @@ import (
 	"unicode"
 )
 
-// guard makes a spreadsheet keep a cell as text.
+// guard is the prefix that makes a spreadsheet keep a cell as text.
 const guard = "'"
 
-// ByteOrderMark tells a spreadsheet that a file is UTF-8. Scripts would take it for a part of the first column's name.
+// ByteOrderMark makes a spreadsheet read a file as UTF-8. Scripts would take it for a part of the first column's name.
 const ByteOrderMark = "\ufeff"
 
 // Text returns the cell for a name or a note, to be written with encoding/csv. It puts an apostrophe before
@@ -25,8 +25,8 @@ func Text(s string) string {
 	return guardFormulas(s)
 }
 
-// SafeText is [Text] for a file that only spreadsheets and imports read. It guards all that a spreadsheet might change
-// in any language, such as MAR-1, true or $5.
+// SafeText is [Text] for a file that only spreadsheets and imports read. It guards every text that a spreadsheet in any language
+// might change, such as MAR-1, true or $5.
 func SafeText(s string) string {
 	if isGuarded(s) || isFragile(s) || mayChange(s) {
 		s = guard + s
@@ -34,8 +34,8 @@ func SafeText(s string) string {
 	return guardFormulas(s)
 }
 
-// isGuarded reports whether s begins with an apostrophe that is not part of the text. That of
-// 's-Hertogenbosch is.
+// isGuarded reports whether s begins with an apostrophe that is a guard. In 's-Hertogenbosch, for example, the apostrophe is part
+// of the text.
 func isGuarded(s string) bool {
 	rest := strings.TrimLeft(s, guard)
 	return rest != s && (isFragile(rest) || mayChange(rest))
@@ -43,7 +43,8 @@ func isGuarded(s string) bool {
 
 var truthValues = strings.Fields("true false wahr falsch vrai faux verdadero falso vero verdadeiro waar onwaar sant falskt prawda fałsz истина ложь")
 
-// mayChange reports whether a spreadsheet in some language may read s as a value, or an import may mistrust it.
+// mayChange reports whether a spreadsheet in some language may read s as a value, or an import may suspect that one has changed
+// it.
 func mayChange(s string) bool {
 	if strings.ContainsFunc(s, unicode.IsDigit) || slices.Contains(truthValues, strings.ToLower(s)) {
 		return true
@@ -51,8 +52,8 @@ func mayChange(s string) bool {
 	return Cell(s).IsMojibake() || Cell(s).MayBeTotal()
 }
 
-// innerFormula matches a formula after a semicolon, with the apostrophes before it. Where semicolons separate, a
-// spreadsheet begins a cell there, even inside quotes.
+// innerFormula matches a formula after a semicolon, with the apostrophes before it. In a locale where semicolons separate cells,
+// a spreadsheet begins a new cell there, even inside quotes.
 var innerFormula = regexp.MustCompile(`;('*)([\s"]*[=+\-@＝＋－＠])`)
 
 func guardFormulas(s string) string {

@@ -2,8 +2,8 @@ package socket
 
 import "net"
 
-// Abort closes a connection, also one with TLS, and discards the bytes that its peer has not acknowledged. After an
-// ordinary close the system goes on sending them for minutes.
+// Abort closes a connection, with or without TLS, and discards the bytes that its peer has not acknowledged. After an ordinary
+// close, the kernel would go on sending them for minutes.
 func Abort(nc net.Conn) {
 	if secured, ok := nc.(interface{ NetConn() net.Conn }); ok {
 		nc = secured.NetConn()

@@ -7,13 +7,13 @@ import (
 	"time"
 )
 
-// Closed reports whether either end has closed the connection, or the peer its sending half. It neither waits nor reads.
-// It returns false if the system cannot tell.
+// Closed reports whether either end has closed the connection, or the peer has closed its sending half. It neither waits nor
+// reads. It returns false if the system does not support the test.
 func Closed(nc net.Conn) bool {
 	switch c := nc.(type) {
 	case *tls.Conn:
 		return Closed(c.NetConn())
-	case interface{ Closed() bool }: // a connection in memory
+	case interface{ Closed() bool }: // Connections in memory have this method.
 		return c.Closed()
 	case syscall.Conn:
 		raw, err := c.SyscallConn()
@@ -27,7 +27,7 @@ func Closed(nc net.Conn) bool {
 	return false
 }
 
-// SinceData returns how long ago the system last received data on the connection, or 0 if it cannot tell.
+// SinceData returns how long ago the kernel last received data on the connection, or 0 if that is unknown.
 func SinceData(nc net.Conn) (d time.Duration) {
 	if raw := rawOf(nc); raw != nil {
 		_ = raw.Control(func(fd uintptr) { d = sinceData(fd) }) // it fails only after Close
@@ -35,14 +35,14 @@ func SinceData(nc net.Conn) (d time.Duration) {
 	return d
 }
 
-// AwaitData waits until a read of the socket would not have to. It returns at once if the system cannot tell.
+// AwaitData waits until a read of the socket would not block. It returns at once if the system does not support the test.
 func AwaitData(nc net.Conn) {
 	if raw := rawOf(nc); raw != nil {
-		_ = raw.Read(readable) // the next read gets the same error
+		_ = raw.Read(readable) // The next read gets the same error.
 	}
 }
 
-// HasData reports whether a read of the socket would not have to wait. It returns false if the connection has no socket.
+// HasData reports whether a read of the socket would not block. It returns false if the connection has no socket.
 func HasData(nc net.Conn) (has bool) {
 	if raw := rawOf(nc); raw != nil {
 		_ = raw.Control(func(fd uintptr) { has = readable(fd) }) // it fails only after Close
@@ -50,7 +50,7 @@ func HasData(nc net.Conn) (has bool) {
 	return has
 }
 
-// HasUnsent reports whether the system still has data that the peer has not acknowledged. It needs Linux.
+// HasUnsent reports whether the kernel still has data that the peer has not acknowledged. It is always false outside Linux.
 func HasUnsent(nc net.Conn) (has bool) {
 	if raw := rawOf(nc); raw != nil {
 		_ = raw.Control(func(fd uintptr) { has = hasUnsent(fd) }) // it fails only after Close

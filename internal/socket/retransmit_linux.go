@@ -10,7 +10,8 @@ import (
 // lost packets can make a node seem silent.
 const retransmitAfter = 50 * time.Millisecond
 
-// retransmitSoon lowers the least time after which the system repeats a lost packet.
+// retransmitSoon lowers the minimum time after which the kernel retransmits a lost packet.
 func retransmitSoon(fd uintptr) {
-	_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_RTO_MIN_US, int(retransmitAfter.Microseconds())) // it needs Linux 6.15
+	// This fails before Linux 6.15, and the default then stays.
+	_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_RTO_MIN_US, int(retransmitAfter.Microseconds()))
 }

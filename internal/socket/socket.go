@@ -19,16 +19,17 @@ import (
 	"syscall"
 )
 
-// maxRaw is the most bytes of one raw system call, which the scheduler cannot interrupt.
+// maxRaw is the most bytes for one raw system call. The scheduler cannot interrupt such a call, so it must be short.
 const maxRaw = 64 << 10
 
+// conn is a TCP connection that reads and writes with raw system calls.
 type conn struct {
 	*net.TCPConn
 	raw     syscall.RawConn
 	in, out transfer
 }
 
-// transfer is the read or write in progress. A closure for each would allocate.
+// transfer is the state of the read or write in progress. It is reused, because a new closure for each call would allocate.
 type transfer struct {
 	sync.Mutex
 	try func(fd uintptr) (done bool)
@@ -37,7 +38,8 @@ type transfer struct {
 	err error
 }
 
-// Wrap returns a connection to use in place of nc. It also has lost packets repeated sooner.
+// Wrap returns a connection that uses raw system calls, to use in place of nc. It also makes the kernel retransmit lost packets
+// sooner. It returns nc itself unless that is a TCP connection on Linux.
 func Wrap(nc net.Conn) net.Conn {
 	tcp, ok := nc.(*net.TCPConn)
 	if !ok || runtime.GOOS != "linux" {
@@ -71,7 +73,7 @@ func (c *conn) Read(b []byte) (int, error) {
 	c.in.buf = nil
 	switch {
 	case err != nil:
-		err = errors.Unwrap(err) // its operation is "raw-read"
+		err = errors.Unwrap(err) // The wrapper names the operation "raw-read".
 	case c.in.err == syscall.EINTR:
 		return c.TCPConn.Read(b)
 	case c.in.err != nil:
@@ -95,8 +97,8 @@ func (c *conn) Write(b []byte) (int, error) {
 	return n + rest, err
 }
 
-// TryWrite writes as many bytes as it can without waiting: none unless [Wrap] has replaced the
-// connection. It leaves errors to the next Write.
+// TryWrite writes as many bytes as it can without waiting, and returns their number. It writes none unless [Wrap] has replaced
+// the connection. It leaves errors to the next Write.
 func TryWrite(nc net.Conn, b []byte) int {
 	c, ok := nc.(*conn)
 	if !ok || !c.out.TryLock() {

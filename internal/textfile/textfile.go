@@ -12,7 +12,8 @@ import (
 	"golang.org/x/text/transform"
 )
 
-const maxSize = 4 << 20 // bytes; a bundle of all public CAs has about 200 KiB
+// maxSize is the most bytes that Read accepts. A bundle of all public CAs has about 200 KiB.
+const maxSize = 4 << 20
 
 var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
 
@@ -38,6 +39,6 @@ func ReadAtMost(path string, size int) ([]byte, error) {
 		return nil, &fs.PathError{Op: "read", Path: path, Err: err}
 	}
 	text := lineEnds.Replace(string(data))
-	// Concatenated files, such as a certificate chain, have a mark before each part.
+	// Concatenated files, such as a certificate chain, have a byte order mark before each part.
 	return []byte(strings.ReplaceAll(text, "\n\ufeff", "\n")), nil
 }

@@ -18,10 +18,10 @@ import (
 // Collector describes an OTLP collector.
 type Collector struct {
 	URL          string
-	Headers      http.Header       // they may contain secrets
-	Timeout      time.Duration     // for one batch
-	Authorities  *x509.CertPool    // trusted for TLS; nil: the system's
-	Certificates []tls.Certificate // of this node, if the collector demands one
+	Headers      http.Header       // Headers may contain secrets.
+	Timeout      time.Duration     // Timeout is the time for sending one batch.
+	Authorities  *x509.CertPool    // Authorities has the trusted CAs. If it is nil, the system's CAs are trusted.
+	Certificates []tls.Certificate // Certificates has this node's client certificates, if the collector demands one.
 
 	// NewExporter, if set, returns the exporter, such as that of package otlptracehttp. The
 	// HTTP client sends all its requests to URL, with Headers. By default each batch is posted
@@ -54,7 +54,7 @@ func FromEnvironment(get func(name string) string) (*Collector, error) {
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
 		return nil, fmt.Errorf("%s: must be a URL that begins with http:// or https://", from)
 	}
-	if from == "OTEL_EXPORTER_OTLP_ENDPOINT" { // the base URL for all signals
+	if from == "OTEL_EXPORTER_OTLP_ENDPOINT" { // The general variable has the base URL for all signals.
 		u = u.JoinPath("v1/traces")
 	}
 	c := &Collector{URL: u.String(), Timeout: 10 * time.Second}
@@ -124,7 +124,7 @@ func (c *Collector) client() (*http.Client, error) {
 			TLSClientConfig:     &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: c.Authorities, Certificates: c.Certificates},
 			TLSHandshakeTimeout: c.Timeout,
 		}},
-		// Another server must not get the headers.
+		// Follow no redirect, because another server must not get the headers.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}, nil
 }

@@ -8,14 +8,14 @@ import (
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 )
 
-// exporter gives another exporter a deadline and the node's log.
+// exporter wraps another exporter. It gives each batch a deadline, and writes errors to the node's log.
 type exporter struct {
 	otlp   sdktrace.SpanExporter
 	to     *Collector
 	client *http.Client
 	log    *slog.Logger
 
-	ending context.Context // cancelled by giveUp, which ends a send in progress
+	ending context.Context // ending is canceled by giveUp, which aborts a send in progress.
 	giveUp context.CancelFunc
 	closed chan struct{}
 }

@@ -23,7 +23,7 @@ type plainExporter struct{ client *http.Client }
 
 func (plainExporter) Shutdown(context.Context) error { return nil }
 
-const maxReply = 64 << 10 // bytes
+const maxReply = 64 << 10 // bytes of the collector's reply that are read
 
 func (e plainExporter) ExportSpans(ctx context.Context, spans []sdktrace.ReadOnlySpan) error {
 	body, err := proto.Marshal(encode(spans))
@@ -83,7 +83,7 @@ func encodeSpan(s sdktrace.ReadOnlySpan) *tracepb.Span {
 		TraceState:        self.TraceState().String(),
 		Flags:             flags,
 		Name:              s.Name(),
-		Kind:              tracepb.Span_SpanKind(s.SpanKind()), // the numbers are the same
+		Kind:              tracepb.Span_SpanKind(s.SpanKind()), // Both enumerations have the same numbers.
 		StartTimeUnixNano: uint64(s.StartTime().UnixNano()),
 		EndTimeUnixNano:   uint64(s.EndTime().UnixNano()),
 		Attributes:        encodeAttributes(s.Attributes()),
@@ -108,7 +108,7 @@ func encodeAttributes(attributes []attribute.KeyValue) []*commonpb.KeyValue {
 			value.Value = &commonpb.AnyValue_BoolValue{BoolValue: a.Value.AsBool()}
 		case attribute.INT64:
 			value.Value = &commonpb.AnyValue_IntValue{IntValue: a.Value.AsInt64()}
-		default: // spans of this package have no other types
+		default: // The spans of this package have only strings besides.
 			value.Value = &commonpb.AnyValue_StringValue{StringValue: a.Value.String()}
 		}
 		out[i] = &commonpb.KeyValue{Key: string(a.Key), Value: value}

@@ -47,8 +47,8 @@ func New(to *Collector, node, version string, log *slog.Logger) *Tracer {
 			attribute.String("service.version", version),
 			attribute.String("service.instance.id", node)),
 		resource.WithTelemetrySDK(),
-		resource.WithFromEnv()) // last, to override the others
-	if err != nil { // attributes still has the valid ones
+		resource.WithFromEnv()) // The environment comes last, so that it overrides the other attributes.
+	if err != nil { // attributes still has the valid ones.
 		log.Warn("the environment has invalid attributes for traces; they are ignored", "error", err,
 			"hint", "check OTEL_RESOURCE_ATTRIBUTES")
 	}
@@ -87,7 +87,7 @@ type Span struct {
 	requests atomic.Int64
 	allowed  atomic.Int64
 	refused  atomic.Int64
-	degraded atomic.Bool // at least one decision is
+	degraded atomic.Bool // degraded is true if at least one decision was degraded.
 
 	tracer    trace.Tracer
 	span      trace.Span

@@ -20,11 +20,11 @@ func (e *event) pending() Pending { return Pending{e.id, e.body, e.since.UTC()} 
 
 func byAge(a, b *event) int { return a.since.Compare(b.since) }
 
-// handOverBytes is the size from which a list of events gets no further one.
+// handOverBytes is the size at which HandOver ends a list of events.
 const handOverBytes = 32 << 10
 
-// HandOver offers the queued events to the function, the oldest first and in small lists, until it declines one. The
-// Sender forgets those that the function accepts, and returns their number. It adopts no events afterwards.
+// HandOver offers the queued events to accept, the oldest first and in small lists, until accept declines a list. The Sender
+// forgets the accepted events, and returns their number. It adopts no events afterwards.
 //
 // Deliveries go on meanwhile, so the receiver may get an event from both senders.
 func (s *Sender) HandOver(accept func([]Pending) bool) (count int) {
@@ -67,8 +67,8 @@ func (s *Sender) forget(events []*event) (count int) {
 	return count
 }
 
-// Adopt queues the events of another Sender: all of them, or after an error none. An event keeps its age, so Adopt drops one
-// whose time for retries is over. A nil Sender adopts none.
+// Adopt queues the events of another Sender: all of them, or none if it returns an error. An event keeps its age, so Adopt drops
+// an event whose time for retries is over. A nil Sender returns an error.
 func (s *Sender) Adopt(events []Pending) error {
 	if s == nil {
 		return errors.New("this node has no webhook")
@@ -91,7 +91,7 @@ func (s *Sender) enqueueUnexpired(events []Pending) (expired []string, _ error) 
 	}
 	now := time.Now()
 	for _, e := range events {
-		age := max(now.Sub(cmp.Or(e.Since, now)), 0) // the other clock may be ahead
+		age := max(now.Sub(cmp.Or(e.Since, now)), 0) // The other node's clock may be ahead.
 		if age >= retryFor {
 			expired = append(expired, e.ID)
 		} else if s.queued[e.ID] == nil {

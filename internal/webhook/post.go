@@ -18,10 +18,11 @@ import (
 const (
 	attemptTimeout = 15 * time.Second
 	maxRetryAfter  = time.Hour
-	maxAnswer      = 64 << 10 // bytes of the headers, and of the body
+	maxAnswer      = 64 << 10 // bytes of an answer's headers, and also of its body
 )
 
-// ValidateURL reports why events cannot be posted to a URL. Errors never quote it, because any part may be a secret.
+// ValidateURL returns an error if events cannot be posted to a URL. Errors never quote the URL, because any part of it may be a
+// secret.
 func ValidateURL(text string) error {
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" {
@@ -54,8 +55,8 @@ func newClient(transport http.RoundTripper) *http.Client {
 type failure struct {
 	cause      string
 	retryAfter time.Duration // retryAfter is the delay that the receiver asks for, or 0.
-	overloaded bool          // overloaded says that all events should wait a moment.
-	final      bool          // final says that the receiver wants no retry.
+	overloaded bool          // overloaded is true if the receiver seems overloaded, so all events should wait a moment.
+	final      bool          // final is true if the receiver wants no retry.
 }
 
 // post makes one attempt. It returns nil if the receiver has accepted the event.
@@ -79,7 +80,7 @@ func (s *Sender) post(ctx context.Context, e *event) *failure {
 		return &failure{cause: describe(err)}
 	}
 	defer resp.Body.Close()
-	_, _ = io.CopyN(io.Discard, resp.Body, maxAnswer) // keeps the connection; only the status counts
+	_, _ = io.CopyN(io.Discard, resp.Body, maxAnswer) // Only the status matters, but reading the body keeps the connection.
 	status := resp.StatusCode
 	if status/100 == 2 {
 		return nil

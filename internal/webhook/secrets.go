@@ -13,7 +13,7 @@ import (
 type Secrets [][]byte
 
 const (
-	minSecret, maxSecret = 24, 64 // bytes, by the specification
+	minSecret, maxSecret = 24, 64 // bytes of a secret, as the specification demands
 	maxSecrets           = 8
 
 	newSecret = `echo "whsec_$(openssl rand -base64 32)" prints one`
@@ -26,7 +26,7 @@ func ParseSecrets(file []byte) (secrets Secrets, err error) {
 		number++
 		line, _, _ = strings.Cut(line, "#")
 		for word := range strings.FieldsSeq(line) {
-			encoded, prefixed := strings.CutPrefix(strings.Trim(word, `"'`), "whsec_") // echo in cmd.exe keeps the quotes
+			encoded, prefixed := strings.CutPrefix(strings.Trim(word, `"'`), "whsec_") // echo in cmd.exe keeps the quotes.
 			key, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(encoded, "="))
 			switch {
 			case !prefixed || err != nil:

@@ -1,15 +1,15 @@
 // Package webhook posts events to one receiver, as the Standard Webhooks specification describes.
 // Events wait in memory until the receiver accepts them, so it may get one twice, and in any order.
 //
-// A notice has the timestamp of the request that has caused it, the count after that request in used, and the limit
-// with the customer's overrides. Its key names the customer, also without report, but lacks e-mail and network
-// addresses. The wording of its text may change. A threshold gets a new ID in each period, under each limit, and each
-// time it is armed again.
+// A notice has the timestamp of the request that has caused it. Its field used is the count after that request, and its limit
+// includes the customer's overrides. Its key names the customer, even if the bucket is not reported, but lacks e-mail and network
+// addresses. The wording of its text may change. A threshold gets a new ID in each period, under each limit, and each time it is
+// armed again.
 //
-// A failed delivery is retried after 1, 2, 4 seconds and so on, and then every 10 minutes. The sender obeys Retry-After
-// up to an hour, and drops an event that gets a 410. An event that has waited a minute is a fault. If no node takes the
-// queue of a stopping one, that node delivers for most of what is left of --drain-timeout. It then saves the other
-// events if it has a snapshot, and otherwise logs their IDs.
+// A failed delivery is retried after 1, 2, 4 seconds and so on, and then every 10 minutes. The sender obeys Retry-After up to an
+// hour, and drops an event that gets a 410. An event that has waited a minute is a fault. If no other node adopts the queue of a
+// stopping node, that node keeps delivering for most of the remaining --drain-timeout. It then saves the undelivered events if it
+// has a snapshot, and otherwise logs their IDs.
 //
 // The URL and its host are never logged. A user:password@ in it becomes basic authentication.
 package webhook
@@ -30,20 +30,21 @@ import (
 
 const (
 	maxQueued  = 10_000 // events, including those in flight
-	workers    = 8      // for first attempts, and as many for retries
+	workers    = 8      // goroutines for first attempts; retries have as many again
 	firstDelay = time.Second
 	maxDelay   = 10 * time.Minute
 	retryFor   = 72 * time.Hour
-	idsInALine = 100 // of the log
+	idsInALine = 100 // IDs of dropped events in one log line
 )
 
 // Config configures a Sender.
 type Config struct {
-	URL       string // valid by [ValidateURL]
+	URL       string // URL must pass [ValidateURL].
 	UserAgent string
 	Log       *slog.Logger
-	FullLog   *slog.Logger      // for the IDs that a stop drops, if Log leaves out repeated messages; default: Log
-	Transport http.RoundTripper // default: the network, through the proxy of the environment
+	// FullLog gets the IDs of the events that a stop drops. It is needed if Log leaves out repeated messages. The default is Log.
+	FullLog   *slog.Logger
+	Transport http.RoundTripper // Transport defaults to the network, through the proxy that the environment names.
 }
 
 // Sender delivers events in the background. It is safe for concurrent use.
@@ -60,7 +61,7 @@ type Sender struct {
 
 	mu          sync.Mutex        // mu protects the fields below.
 	queued      map[string]*event // queued has the events that the receiver has not accepted yet, by ID. It includes those in flight.
-	pausedUntil time.Time         // pausedUntil delays all attempts after the receiver has said that it is overloaded.
+	pausedUntil time.Time         // pausedUntil delays all attempts after the receiver has signalled that it is overloaded.
 	emptied     chan struct{}     // emptied is nil before Close. From then on, it is closed when the queue is empty.
 	abandoned   []*event          // abandoned has the events whose last attempt has failed during Close.
 	stats       Stats
@@ -139,7 +140,7 @@ func (s *Sender) enqueue(e *event) {
 	s.fresh <- e
 }
 
-// Stats returns the current figures. Those of a nil Sender are zero.
+// Stats returns the current statistics. They are zero for a nil Sender.
 func (s *Sender) Stats() Stats {
 	if s == nil {
 		return Stats{}
@@ -177,7 +178,7 @@ func (s *Sender) work(ctx context.Context, events <-chan *event) {
 			last := s.awaitTurn(ctx)
 			failed := s.post(ctx, e)
 			if failed != nil && ctx.Err() != nil {
-				return // Close returns the event
+				return // Close will return the event as undelivered.
 			}
 			s.finish(e, failed, last)
 		}
@@ -190,7 +191,8 @@ func (s *Sender) isForgotten(e *event) bool {
 	return e.forgotten
 }
 
-// awaitTurn waits while the receiver is overloaded. It reports whether Close has begun, so that the attempt is the last.
+// awaitTurn waits while the receiver is overloaded. It reports whether Close had begun before the wait, which makes this attempt
+// the last.
 func (s *Sender) awaitTurn(ctx context.Context) (last bool) {
 	s.mu.Lock()
 	pause, last := time.Until(s.pausedUntil), s.emptied != nil
@@ -204,7 +206,7 @@ func (s *Sender) awaitTurn(ctx context.Context) (last bool) {
 	return last
 }
 
-// finish records the outcome of an attempt, and schedules the next one if there is any.
+// finish counts the outcome of an attempt, and schedules the next attempt if there should be one.
 func (s *Sender) finish(e *event, failed *failure, last bool) {
 	s.mu.Lock()
 	if e.forgotten {
@@ -275,8 +277,8 @@ func (s *Sender) Drop(id, cause string) {
 
 const droppedHint = "weir usage --above lists the customers that have reached a threshold"
 
-// Close tries each queued event once more until the context ends. It returns those that it could not deliver, the oldest
-// first, which the caller must save or pass to [Sender.DropAtStop]. Close must be called only once.
+// Close tries each queued event once more, until the context ends. It returns the events that it could not deliver, the oldest
+// first. The caller must save them, or pass them to [Sender.DropAtStop]. Close must be called only once.
 func (s *Sender) Close(ctx context.Context) (undelivered []Pending) {
 	s.mu.Lock()
 	s.emptied = make(chan struct{})

@@ -2,8 +2,8 @@ package yamljson
 
 import "encoding/json/v2"
 
-// Merge applies YAML documents to each other as merge patches (RFC 7396), the later to the earlier,
-// and returns the result as JSON with sorted members.
+// Merge applies each YAML document to the earlier ones as a merge patch (RFC 7396), and returns the result as JSON with sorted
+// fields.
 func Merge(documents ...[]byte) ([]byte, error) {
 	var merged any
 	for _, document := range documents {

@@ -54,7 +54,8 @@ func decode(input io.Reader) (documents []*yaml.Node, err error) {
 
 var messagePrefix = regexp.MustCompile(`^yaml: (line \d+: )?`)
 
-// explain describes an error that the library found after reading so much, and what usually helps.
+// explain converts the library's error to a Mistake, with its line and the usual remedy. read is the text that the library had
+// read when it failed.
 func explain(read []byte, err error) *Mistake {
 	message, remedy := messagePrefix.ReplaceAllString(err.Error(), ""), "correct the YAML"
 	for _, known := range []struct{ message, remedy string }{
@@ -74,9 +75,9 @@ func explain(read []byte, err error) *Mistake {
 	return &Mistake{lineOf(read, err), message, remedy}
 }
 
-// lineOf returns the first line with which the library fails like this. Its own message often
-// names the start of the enclosing mapping, hundreds of lines earlier. Each try parses the file again,
-// so in a large one lineOf returns the last line read, which can be a token too late.
+// lineOf returns the line of a syntax error. The library's own message often names the start of the enclosing mapping, hundreds
+// of lines earlier. So lineOf searches for the shortest run of lines that fails with the same error. Each try parses the text
+// again, so for a large text lineOf returns the last line read, which can be one token too late.
 func lineOf(read []byte, err error) int {
 	const lookahead = 2048 // more than the library reads past an error
 	if len(read) > maxSearched {

@@ -17,19 +17,19 @@ import (
 const (
 	// MaxEntries limits the size of a set, so that one message can carry all of it.
 	MaxEntries = 4096
-	// MaxNote is the room for the reason of a block, the character 0 and the operator, in bytes.
+	// MaxNote is the most bytes that the reason of a block, the character 0 and the operator's name may have together.
 	MaxNote = 128
 	// MaxDuration is the longest duration of a block.
 	MaxDuration = 30 * 24 * time.Hour
 )
 
-// clockSlack is the time by which an entry of another node may exceed MaxDuration.
+// clockSlack is how much the remaining duration of an entry from another node may exceed MaxDuration. Longer ones are cut.
 const clockSlack = int64(time.Hour)
 
 // ErrFull means that MaxEntries callers are blocked.
 var ErrFull = errors.New("4096 callers are blocked already")
 
-// Entry is the latest change about one caller.
+// Entry is the latest change to the block of one caller.
 type Entry struct {
 	Caller    uint64 // Caller is the hash of the caller, and never 0.
 	Change    Change
@@ -39,7 +39,7 @@ type Entry struct {
 	BlockedBy string // BlockedBy names the operator.
 }
 
-// Change identifies one change about a caller.
+// Change identifies one change to the block of a caller.
 type Change struct {
 	At int64  // At is an instant on the clock of the node that made the change, but always after the previous change.
 	By uint64 // By is the boot number of that node, or 0 if the entry was restored from a file.
@@ -49,10 +49,11 @@ func (c Change) compare(other Change) int { return records.Change(c).Compare(rec
 
 func (e *Entry) blocks(now int64) bool { return now < e.Until }
 
-// merge merges two entries about one caller. The later change wins. Two copies of one
-// change can differ in their ends. Between running nodes the earlier end is right: a
-// slow message or a paused machine can only delay an end. Between files the later end
-// counts: a clock that was ahead at the restart must not end a block.
+// merge merges two entries for the same caller. The later change wins.
+//
+// Two copies of the same change can have different ends. Between running nodes, the earlier end is right, because a slow message
+// or a paused machine can only delay an end. Between copies from files, the later end wins, because a clock that was ahead at the
+// restart must not end a block.
 func merge(a, b Entry) Entry {
 	keepUntil := max(a.KeepUntil, b.KeepUntil)
 	switch order := a.Change.compare(b.Change); {
@@ -113,9 +114,10 @@ func (s *Set) Unblock(caller uint64, now int64, boot uint64) (e Entry, wasBlocke
 	return s.change(Entry{Caller: caller}, now, boot), before.blocks(now)
 }
 
+// change stores e as this node's latest change for its caller, and returns the stored entry.
 func (s *Set) change(e Entry, now int64, boot uint64) Entry {
 	e.Change = Change{At: now, By: boot}
-	e.KeepUntil = now + int64(MaxDuration) // another node may have just blocked the caller for as long
+	e.KeepUntil = now + int64(MaxDuration) // Another node may have just blocked the caller for so long.
 	if before, known := s.entries[e.Caller]; known {
 		e.Change = Change(records.Change(e.Change).After(records.Change(before.Change), maxInstant))
 		e = merge(before, e)
@@ -132,9 +134,8 @@ type state struct {
 
 func (e *Entry) state(now int64) state { return state{e.Change, e.blocks(now)} }
 
-// Merge adds the entries of another node. If they are the whole set of that node, Merge
-// returns the entries that it should learn: those that it lacks, and those where only one
-// of the two nodes blocks the caller.
+// Merge adds the entries of another node. If others is that node's whole set, missing has the entries to send back: those that
+// the other node lacks, and those for which only one of the two nodes blocks the caller.
 func (s *Set) Merge(others []Entry, now int64) (missing []Entry) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -151,10 +152,9 @@ func (s *Set) Merge(others []Entry, now int64) (missing []Entry) {
 	return missing
 }
 
-// Restore adds entries from a file. The time since they were saved comes from the wall
-// clock, which may be wrong after a restart. Restore therefore marks the entries as
-// older than the changes they were saved from, so that the original entry of a node that
-// kept running replaces them.
+// Restore adds entries from a file. The time since they were saved comes from the wall clock, which may be wrong after a restart.
+// So Restore makes each entry lose against the change that it was saved from, and the original entry of a node that kept running
+// replaces it.
 func (s *Set) Restore(saved []Entry, now int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -171,8 +171,8 @@ func (s *Set) DropExpired(now int64) {
 	s.add(nil, now)
 }
 
-// add merges entries into the set, and drops those that are not needed. The caller must hold the
-// lock, as for all methods below that are not exported.
+// add merges entries into the set, and drops those that are no longer needed. The caller must hold mu, as for all unexported
+// methods below.
 func (s *Set) add(entries []Entry, now int64) {
 	// An expired entry must not win over a new one with an earlier clock, so drop it first.
 	maps.DeleteFunc(s.entries, func(_ uint64, e Entry) bool { return e.KeepUntil <= now })
@@ -250,7 +250,7 @@ func (s *Set) Digest(now int64) uint64 {
 		if e.blocks(now) {
 			b = append(b, 1)
 		}
-		_, _ = digest.Write(b) // it never fails
+		_, _ = digest.Write(b) // Writing to a hash never fails.
 	}
 	return digest.Sum64()
 }

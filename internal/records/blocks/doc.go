@@ -1,10 +1,9 @@
 // Package blocks implements the replicated set of blocked callers. The last writer wins.
 // The package does no I/O and has no clock.
 //
-// There are few blocks, so every node has all of them and decides alone whether a caller
-// is blocked. A set has one [Entry] per caller: the latest [Change]. To lift or shorten a
-// block is also a change, and replaces the entry. The set keeps it until no older block
-// can be in force any more. So a node that missed the change cannot bring the block back.
+// There are few blocks, so every node has all of them, and decides by itself whether a caller is blocked. A set has one [Entry]
+// for each caller, with the latest [Change]. Lifting or shortening a block is also a change, and replaces the entry. The set
+// keeps that entry until no older block can be in force any more. So a node that missed the change cannot bring the block back.
 //
 // Nodes exchange their entries, and [Set.Merge] keeps the later change of each caller. All
 // nodes end with the same set, in whatever order and how often they exchange. Clocks

@@ -7,17 +7,17 @@ import (
 	"strings"
 )
 
-// A text begins with the digest of the writer's whole set, in 8 bytes. Then it has for each entry
-// a record and a note. All numbers are big-endian.
+// wireEntry is the fixed part of an encoded [Entry]. An encoded text begins with the digest of the writer's whole set, in 8
+// bytes. Then it has a wireEntry and a note for each entry. All numbers are big-endian.
 type wireEntry struct {
 	Caller    uint64
 	Change    Change
-	Until     int64 // time until the block ends; 0 if it was lifted
-	KeepUntil int64 // time until the entry can be dropped
+	Until     int64 // Until is the time until the block ends, or 0 if it was lifted.
+	KeepUntil int64 // KeepUntil is the time until the entry can be dropped.
 	NoteSize  uint8
 }
 
-// The note is the reason of the block, and after the character 0 the operator.
+// afterReason separates the two parts of a note: the reason of the block, and the operator's name.
 const afterReason = "\x00"
 
 func (e *Entry) note() string {

@@ -1,5 +1,5 @@
-// Package bounds describes how full the sets are of which every node has a whole copy. More nodes do not raise their
-// bounds, so an operator must hear of one before it is reached.
+// Package bounds describes how full the replicated sets are. Every node has a whole copy of them, so more nodes do not raise
+// their bounds, and an operator needs a warning before one is reached.
 package bounds
 
 import (
@@ -9,11 +9,11 @@ import (
 	"weir/internal/english"
 )
 
-// Bound is the most that a cluster keeps of something.
+// Bound describes one limit on what a cluster keeps, for metrics and faults.
 type Bound struct {
 	Label  string // Label names the bound in metrics.
-	Noun   string // Noun completes "has 9 of at most 10".
-	Beyond string // Beyond completes "Beyond that," with what happens, and the remedy.
+	Noun   string // Noun completes the text "has 9 of at most 10".
+	Beyond string // Beyond completes the text "Beyond that," with the consequence and the remedy.
 	Bytes  bool   // Bytes says that the bound counts bytes, which texts show as MiB.
 }
 
@@ -34,7 +34,7 @@ var (
 	Blocks        = Bound{Label: "blocks", Noun: "blocked callers", Beyond: "no further caller can be blocked. Lift some blocks"}
 )
 
-// OfMemory returns the bound with the remedy for a cluster in which a lack of memory has lowered it.
+// OfMemory returns the bound with a further remedy, for a cluster in which a lack of memory has lowered it.
 func (b Bound) OfMemory() Bound {
 	b.Beyond += ". Otherwise give the smallest node more memory"
 	return b
@@ -46,10 +46,11 @@ type Use struct {
 	Held, Most int
 }
 
-// Ratio returns the share that is in use.
+// Ratio returns the fraction of the bound that is in use.
 func (u Use) Ratio() float64 { return float64(u.Held) / float64(u.Most) }
 
-// Fault returns the text of a node's fault for the bounds of which nine tenths are in use, or "".
+// Fault returns the text of a node's fault, which lists each bound that is at least nine tenths full. It returns "" if there is
+// none.
 func Fault(uses []Use) string {
 	var texts []string
 	for _, u := range uses {

@@ -15,9 +15,9 @@
 //
 // A blocked caller has the kind 'b', which its hash follows. The value is a [Blocked] in JSON.
 //
-// The history leaves out a change that changes nothing, the end of an override, and a change to an address or to a key
-// of /v1/check. The log has those of operators, and also reloads, purges, dismissed losses and forgotten members. It
-// names a customer by a hash, because a param may be a secret; GET /v1/overrides shows both. A change to a count, or to
+// The history leaves out a change without effect, the expiry of an override, and a change to an address or to a key of /v1/check.
+// The node's log has such changes if an operator has made them, and also reloads, purges, dismissed losses and forgotten members.
+// The log names a customer by a hash, because a param may be a secret; GET /v1/overrides shows both. A change to a count, or to
 // the block of an account, is written just after it is made, so a node that is killed in between leaves it out.
 package history
 
@@ -43,7 +43,7 @@ const (
 	Charge  = "charge"
 )
 
-// Corrects reports whether a request with this action changes a count by hand.
+// Corrects reports whether the action is one by which an operator corrects a count.
 func Corrects(action string) bool { return action == Refund || action == Reset || action == Charge }
 
 // Change is one line of a customer's history. Its JSON is both the value of its record and part of the API.
@@ -61,7 +61,7 @@ type Change struct {
 	Customer uint64 `json:"-"` // Customer is the hash of the account or the param.
 }
 
-// Origin says who asks for a change, and why.
+// Origin describes the author and the reason of a change.
 type Origin struct {
 	By       string
 	Verified bool // Verified says that By is the name of a token.
@@ -78,7 +78,7 @@ func (o Origin) Change(customer uint64, action, name string) Change {
 // Attr returns the attributes by and verified of a log line.
 func (o Origin) Attr() slog.Attr { return slog.Group("", "by", o.By, "verified", o.Verified) }
 
-// Author returns an author as people see it. It is empty if by is.
+// Author returns an author's name for display, with a suffix unless it is verified. It returns "" if by is empty.
 func Author(by string, verified bool) string {
 	if verified || by == "" {
 		return by
@@ -93,7 +93,7 @@ func WithOrigin(ctx context.Context, o Origin) context.Context {
 	return context.WithValue(ctx, originKey{}, o)
 }
 
-// OriginOf returns the origin of a context. It is zero if a program has called its embedded node.
+// OriginOf returns the origin in a context. It is zero for a program that calls its embedded node directly.
 func OriginOf(ctx context.Context) Origin {
 	o, _ := ctx.Value(originKey{}).(Origin)
 	return o
@@ -102,7 +102,7 @@ func OriginOf(ctx context.Context) Origin {
 // ErrNoCustomer refuses a change by the role support that is not about exactly one customer.
 var ErrNoCustomer = errors.New("the role support changes one customer at a time; name one account or param, and only buckets that have it in their key")
 
-const maxReason = 256 // bytes
+const maxReason = 256 // bytes of a reason
 
 // ValidateReason returns an error if a text cannot be the reason of a change.
 func ValidateReason(reason string) error {
@@ -115,5 +115,5 @@ func ValidateReason(reason string) error {
 	return nil
 }
 
-// Until returns the words for an end, as in "until 2027-01-04 09:00 UTC".
+// Until returns the text for the end of an override or a block, as in "until 2027-01-04 09:00 UTC".
 func Until(end time.Time) string { return "until " + end.UTC().Format("2006-01-02 15:04 UTC") }

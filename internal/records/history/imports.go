@@ -8,15 +8,16 @@ import (
 	"weir/internal/records"
 )
 
-// imports has the records of imports. Each has many rows, because a record for each would cost more than the
-// override that it describes. There is no index by customer either: reading [MaxChanges] rows takes about a millisecond.
+// imports indexes the history's records of imported overrides. Each record has many rows, because a record for each row would
+// cost more than the override that it describes. There is no index by customer either, since scanning [MaxChanges] rows takes
+// only about a millisecond. Log.mu protects it.
 type imports struct {
 	records []stored // records has the oldest record first.
 	rows    int      // rows counts the rows of all records.
 	most    int      // most is the number of rows beyond which the oldest records are dropped.
 }
 
-// stored is a record, or the key of one with the JSON of a row.
+// stored is the key of a record with either its whole value, or the JSON of one of its rows.
 type stored struct{ key, value string }
 
 // row is a change in JSON with its customer.
@@ -25,11 +26,12 @@ type row struct {
 	change   string
 }
 
-const rowHead = 10 // bytes of the customer and the length
+const rowHead = 10 // bytes of the customer's hash and the change's length
 
+// rowsOf returns the number of rows in an import's record, which its key has in place of a customer.
 func rowsOf(key string) int { return int(customerOf(key)) }
 
-// pack yields the values of as few records as possible, each with its rows.
+// pack divides rows into as few records as possible. It yields the rows and the value of each record.
 func pack(rows []row) iter.Seq2[[]row, string] {
 	return func(yield func([]row, string) bool) {
 		var value []byte
@@ -50,7 +52,7 @@ func pack(rows []row) iter.Seq2[[]row, string] {
 	}
 }
 
-// unpack yields the rows of a value, as far as they are whole.
+// unpack yields the rows in the value of a record. It stops at a truncated row.
 func unpack(value string) iter.Seq[row] {
 	return func(yield func(row) bool) {
 		for len(value) >= rowHead {
@@ -76,7 +78,7 @@ func (m *imports) apply(r records.Record) {
 	}
 }
 
-// after returns the time of the last row of each customer that has one after an instant.
+// after returns the time of the last row of each customer that has a row after the given instant.
 func (m *imports) after(instant int64) map[uint64]int64 {
 	latest := make(map[uint64]int64)
 	for _, s := range slices.Backward(m.records) {
@@ -90,7 +92,7 @@ func (m *imports) after(instant int64) map[uint64]int64 {
 	return latest
 }
 
-// displaced returns the keys that must go when rows are added.
+// displaced returns the keys of the oldest records, which must be dropped so that the added rows fit.
 func (m *imports) displaced(added int) (dropped []string) {
 	excess := m.rows + added - m.most
 	for i := 0; added > 0 && excess > 0 && i < len(m.records); i++ {

@@ -15,24 +15,25 @@ import (
 	"weir/internal/records"
 )
 
-// weir reads a count just before it changes it. So for a busy customer, before and after also differ by the requests in
+// weir reads a count just before it changes the count. So for a busy customer, Before and After also differ by the requests in
 // between.
 //
-// A dropped change leaves a marker for a minute. A node that was away for longer can bring it back, until a later
-// change drops it again.
+// A dropped change leaves a marker for a minute. A node that was unavailable for longer can bring the change back, until a later
+// write drops it again.
 
-// The bounds of the history. Those in number apply to imports and to all other changes separately, so that an import
-// displaces only older imports.
+// These constants bound the history. The bounds on numbers apply separately to imports and to all other changes, so that an
+// import displaces only older imports.
 const (
 	MaxAge         = 400 * 24 * time.Hour
-	MaxPerCustomer = 100     // of imports, the log only hides the others
-	MaxChanges     = 100_000 // beyond it, the log drops the oldest tenth, or the oldest records of imports
+	MaxPerCustomer = 100     // A customer's older imported rows are only hidden, not dropped.
+	MaxChanges     = 100_000 // Beyond it, the log drops the oldest tenth of the changes, or the oldest records of imports.
 
 	maxText = 512 // bytes of Name, Before and After
 )
 
-// The byte after [records.HistoryPrefix] is the kind of a record. The hash of a customer or a caller follows, and for a
-// change its time and a random number. An import has the number of its rows for a hash. Numbers are big-endian, and have 8 bytes.
+// In a key, the byte after [records.HistoryPrefix] is the kind of the record. The hash of a customer or a caller follows, and for
+// a change also its time and a random number. An import has the number of its rows in place of the hash. Numbers are big-endian,
+// and have 8 bytes.
 const (
 	kindChange  = 'c'
 	kindImport  = 'r' // see [imports]
@@ -70,14 +71,14 @@ type Log struct {
 	last    int64 // last is the time of the last change that this node has made, in Unix nanoseconds. It only grows.
 }
 
-// pool has the changes that are no imports.
+// pool indexes the changes that are not imports. Log.mu protects it.
 type pool struct {
 	keys  map[uint64][]string // keys has the keys of each customer's records, the oldest first.
 	count int                 // count is the number of all keys.
 	most  int                 // most is the count beyond which the oldest tenth is dropped.
 }
 
-// New returns the log in a set. now is the wall clock, and write writes records on all nodes.
+// New returns a Log that indexes the history in set. now is the wall clock, and write writes records on all nodes.
 func New(set *records.Set, now func() time.Time, write func(context.Context, []records.Record)) *Log {
 	l := &Log{set: set, now: now, write: write}
 	l.changes = pool{keys: make(map[uint64][]string), most: MaxChanges}
@@ -125,13 +126,13 @@ func (l *Log) Add(ctx context.Context, changes []Change, more ...records.Record)
 	}
 }
 
-// Records returns the records that add the changes to the history, and those that keep it within its bounds. It is for
-// changes that are records themselves, so that one write has both.
+// Records returns the records that add the changes to the history, and the removals that keep it within its bounds. It writes
+// nothing. It is for changes that are records themselves, such as overrides, so that one write can have both.
 func (l *Log) Records(changes ...Change) []records.Record {
 	var single []row
 	imported := make([]row, 0, len(changes))
 	var pacer fair.Pacer
-	var c Change // one for all, because it escapes
+	var c Change // c escapes to the heap, so all iterations share it.
 	for _, c = range changes {
 		pacer.Rest()
 		c.Name, c.Before, c.After = shorten(c.Name), shorten(c.Before), shorten(c.After)
@@ -148,7 +149,8 @@ func (l *Log) Records(changes ...Change) []records.Record {
 	l.last = max(l.last, now.UnixNano()-1)
 	ahead := l.imports.after(l.last)
 	var batch []records.Record
-	// add adds a record after all others of its customers. The nodes that made those may have clocks that are ahead.
+	// add appends a record whose time is later than all other changes of its customers. The nodes that made those changes may
+	// have clocks that are ahead.
 	add := func(kind byte, number uint64, value string, rows ...row) (key string) {
 		l.last++
 		at := l.last
@@ -172,7 +174,7 @@ func (l *Log) Records(changes ...Change) []records.Record {
 	return batch
 }
 
-// drop returns the removal of a record. A node that was away may bring a change back, and a later write drops it again.
+// drop returns the removal of a record.
 func drop(key string) records.Record {
 	return records.Record{Table: records.History, Key: key, Removed: true}
 }
@@ -192,7 +194,7 @@ func (p *pool) latest(customer uint64) int64 {
 	return 0
 }
 
-// displaced returns the keys that must go when others are added.
+// displaced returns the keys that must be dropped when the given keys are added, to stay within both bounds.
 func (p *pool) displaced(added []string) (dropped []string) {
 	if len(added) == 0 {
 		return nil
@@ -254,7 +256,8 @@ func (l *Log) Of(customer uint64) (changes []Change) {
 	return changes
 }
 
-// continuesWith reports whether next blocks or unblocks a further credential in the same command. Each takes a call.
+// continuesWith reports whether next seems to belong to the same command as c. A command that blocks or unblocks an account makes
+// one call for each credential, and the history shows those as one change.
 func (c *Change) continuesWith(next *Change) bool {
 	const oneCommand = 10 * time.Second
 	if c.Action != Block && c.Action != Unblock {

@@ -2,13 +2,13 @@ package names
 
 import "sync"
 
-// ends counts the counters by the end of their last period. Few instants end a period, so the map is small.
+// ends counts the counters by the end of their last period. Periods end at few distinct instants, so the map is small.
 type ends struct {
 	mu       sync.Mutex
 	counters map[int64]int
 }
 
-// move notes that the names of a counter have changed.
+// move updates the counts when the names of a counter change from before to after.
 func (e *ends) move(before, after []Name) {
 	from, to := lastEnd(before), lastEnd(after)
 	if from == to {
@@ -33,7 +33,7 @@ func (e *ends) add(end int64, n int) {
 	}
 }
 
-// lastEnd returns 0 for an empty list.
+// lastEnd returns the end of the last period in the list, or 0 for an empty list.
 func lastEnd(list []Name) (end int64) {
 	for _, n := range list {
 		end = max(end, n.Ends())

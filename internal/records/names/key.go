@@ -36,7 +36,7 @@ func (k Key) Value(part string) string {
 	return ""
 }
 
-// The parts of a key besides params. A param with such a name has the prefix [ParamPrefix].
+// These are the parts of a key that are not params. A param with one of these names gets the prefix [ParamPrefix].
 const (
 	Account     = "account"
 	Credential  = "credential"
@@ -55,7 +55,7 @@ func (k Key) Subjects() iter.Seq2[string, string] {
 			case Credential, Application, Route:
 				continue
 			case Account:
-				if hasAccount { // a key with account and caller has it twice
+				if hasAccount { // A key with both account and caller has the account twice.
 					continue
 				}
 				hasAccount = true

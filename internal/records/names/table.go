@@ -9,11 +9,11 @@ import (
 // table maps fingerprints to lists of names, by linear probing. Readers take no lock, and only one goroutine may write
 // at a time. The zero table is empty.
 //
-// A node has a list for each customer of the cluster, so a list is no object of its own. It is a range of one array,
-// which only grows at its end. A changed list is appended anew, and when the array is full, the lists move to a new one.
+// A node has a list for each customer of the cluster, so the lists are not separate objects. Each is a range of one array, which
+// only grows at its end. A changed list is appended again, and when the array is full, the lists move to a new one.
 type table struct {
 	current atomic.Pointer[arrays] // current is nil until the first list. Only the writer may use the other fields.
-	taken   int                    // taken counts the slots that are not free, including those whose list has become empty.
+	taken   int                    // taken counts the cells that are not free, including those whose list has become empty.
 	end     int                    // end is the index in arrays.names at which the next list is appended.
 	lists   int                    // lists counts the lists that are not empty.
 	names   int                    // names counts the names in those lists.
@@ -21,13 +21,13 @@ type table struct {
 
 // arrays is the memory of a table between two rebuilds.
 type arrays struct {
-	cells      []atomic.Uint64 // cells has values of the type slot. At least one is free, so every search ends.
-	signatures []atomic.Uint32 // signatures has the signature of each slot's key.
+	cells      []atomic.Uint64 // cells has values of the type cell. At least one is free, so every search ends.
+	signatures []atomic.Uint32 // signatures has the signature of each cell's key.
 	names      []Name          // names has all lists, including former ones. Index 0 is unused.
 }
 
-// cell has 24 bits of a fingerprint, and the place of its list. It is 0 while it is free. Once taken, it keeps
-// its fingerprint: an empty list still starts at its last name.
+// cell packs 24 bits of a fingerprint, and the start and the size of its list. It is 0 while it is free. Once taken, it belongs
+// to its fingerprint until the next rebuild: an empty list still starts at a former name, which has the whole fingerprint.
 type cell uint64
 
 const (
@@ -64,7 +64,7 @@ func (a *arrays) next(at int) int {
 	return at + 1
 }
 
-// find returns the fingerprint's slot, or else a free one.
+// find returns the fingerprint's cell and its index, or else the free cell at which the search has ended.
 func (a *arrays) find(fingerprint uint64) (at int, _ cell) {
 	tag := tagOf(fingerprint)
 	for at = a.home(tag); ; at = a.next(at) {
@@ -111,7 +111,7 @@ func (t *table) set(fingerprint uint64, list []Name) {
 	t.names += len(list) - before
 }
 
-// spare is the room of a small table, in lists and in names.
+// spare is the least free capacity after a rebuild, both in lists and in names.
 const spare = 8
 
 // needsRebuild reports whether a list of that size might not fit, or most of the table is unused.
@@ -128,14 +128,15 @@ func (t *table) needsRebuild(size int) bool {
 	return t.end > 2*t.names+spare
 }
 
-// trim lets go of the names of former lists.
+// trim rebuilds the table if it still refers to names of former lists, so that their memory can be freed.
 func (t *table) trim() {
 	if t.end > 1+t.names {
 		t.rebuild(0)
 	}
 }
 
-// rebuild moves the lists that are not empty to new arrays, with room for a quarter more and a list of that size.
+// rebuild moves the lists that are not empty to new arrays. Those have capacity for a quarter more, and for one list of the given
+// size.
 func (t *table) rebuild(size int) {
 	cells := (t.lists + t.lists/4 + spare) * 4 / 3
 	old, a := t.current.Load(), &arrays{
@@ -143,7 +144,7 @@ func (t *table) rebuild(size int) {
 		signatures: make([]atomic.Uint32, cells),
 		names:      make([]Name, t.names+t.names/4+size+spare),
 	}
-	t.end = 1 // so that no taken slot is 0
+	t.end = 1 // Index 0 stays unused, so that no taken cell is 0.
 	for i := 0; old != nil && i < len(old.cells); i++ {
 		c := cell(old.cells[i].Load())
 		if c.size() == 0 {
@@ -185,8 +186,8 @@ func (t *table) matching(signature uint32) iter.Seq[[]Name] {
 
 const prefetched = 64
 
-// prefetch loads the names of so many slots into the processor's cache, so that their cache misses overlap.
-// That saves a search among 300,000 names a third of its CPU time; builds with and without it searched at the same time.
+// prefetch loads the names of the next prefetched cells into the CPU cache, so that their cache misses overlap. That saves a
+// search among 300,000 names a third of its CPU time, measured by running builds with and without it at the same time.
 func (a *arrays) prefetch(first int) {
 	var sum byte
 	for i := first; i < min(first+prefetched, len(a.cells)); i++ {
@@ -194,5 +195,5 @@ func (a *arrays) prefetch(first int) {
 			sum += n[0] + n[len(n)-1]
 		}
 	}
-	runtime.KeepAlive(sum) // otherwise the compiler drops the loads
+	runtime.KeepAlive(sum) // Otherwise the compiler drops the loads.
 }

@@ -5,12 +5,12 @@ import (
 	"maps"
 )
 
-// Draft is an index as it would be after some changes. It leaves the index alone, and holds only the changed
+// Draft shows an index as it would be after some changes, for previews. It does not change the index, and stores only the changed
 // subjects. It is not safe for concurrent use.
 type Draft struct {
 	index   *Index
 	now     int64
-	changed map[Subject]*Terms // nil for a subject without overrides
+	changed map[Subject]*Terms // changed has the new terms of each changed subject, or nil if no override is left.
 }
 
 // Draft returns a draft without changes, for an instant in Unix nanoseconds.
@@ -47,7 +47,7 @@ func (d *Draft) Changes(s Subject) bool {
 	return ok
 }
 
-// OfParam yields the terms of a param's subjects, or of accounts, in any order.
+// OfParam yields the terms of all subjects with the given param, in any order. The empty param selects accounts.
 func (d *Draft) OfParam(param string) iter.Seq[*Terms] {
 	return func(yield func(*Terms) bool) {
 		for s, t := range d.changed {

@@ -30,7 +30,7 @@ const (
 
 var seed = maphash.MakeSeed()
 
-// hash is never 0, which marks an unused slot. Its highest bits choose the shard.
+// hash returns the subject's hash, whose highest bits choose the shard. It is never 0, which means an unused cell.
 func (s Subject) hash() uint64 { return max(1, maphash.Comparable(seed, s)) }
 
 // Terms returns the merge of the subject's overrides that are in force at an instant in Unix nanoseconds,
@@ -66,8 +66,8 @@ func (x *Index) Len() int {
 	return int(x.count.Load())
 }
 
-// Set adds or replaces the override of a record. If the record is invalid, Set deletes the override
-// that it replaces, so that the index does not depend on which earlier records a node has seen.
+// Set adds or replaces the override of a record. If the record is invalid, Set returns an error and deletes the earlier override
+// with that key. So the index does not depend on which earlier records a node has seen.
 func (x *Index) Set(key, value string) error {
 	t, err := newTerms(key, value)
 	x.replace(key, t)
@@ -77,7 +77,7 @@ func (x *Index) Set(key, value string) error {
 // Delete deletes the override with the key, if there is one.
 func (x *Index) Delete(key string) { x.replace(key, nil) }
 
-// replace puts t in the place of the override with the key. Either may be absent.
+// replace stores t as the override with the key. If t is nil, it deletes that override.
 func (x *Index) replace(key string, t *Terms) {
 	s, _, ok := ParseKey(key)
 	if !ok {
@@ -126,17 +126,17 @@ func (x *Index) countSubject(param string, change int) {
 
 // table is a hash table with linear probing, for one writer and any number of readers.
 type table struct {
-	cells []cell // cells has a length that is a power of two, and at most three quarters of it are used.
-	used  int    // used counts the slots with a hash, including those of deleted subjects.
+	cells []cell // cells has a length that is a power of two, and at most three quarters of them are used.
+	used  int    // used counts the cells with a hash, including the cells of deleted subjects.
 }
 
-// cell keeps its hash when its subject is deleted, so that searches continue past it.
+// cell holds the overrides of one subject. It keeps its hash when the subject is deleted, so that searches continue past it.
 type cell struct {
 	hash  atomic.Uint64
 	terms atomic.Pointer[Terms]
 }
 
-// find returns the slot and the overrides of a subject, or nil.
+// find returns the cell and the overrides of a subject, or nil for both.
 func (tb *table) find(hash uint64, s Subject) (*cell, *Terms) {
 	if tb == nil {
 		return nil, nil
@@ -171,7 +171,7 @@ func (tb *table) add(hash uint64, t *Terms) *table {
 	}
 }
 
-// rebuild returns a table that is at most half full, without the slots of deleted subjects.
+// rebuild returns a table that is at most half full, without the cells of deleted subjects.
 func (tb *table) rebuild() *table {
 	size, live := 4, 0
 	for i := range tb.cells {

@@ -5,7 +5,7 @@ import "time"
 // MaxList is how many overrides one call can set, and one page can have.
 const MaxList = 10_000
 
-// PeriodEnd is the word of commands and files for [JSON].UntilPeriodEnd.
+// PeriodEnd is how commands and imported files spell [JSON].UntilPeriodEnd.
 const PeriodEnd = "period-end"
 
 // JSON is an override in the requests and answers of /v1/overrides.
@@ -22,23 +22,23 @@ type JSON struct {
 	Blocked    bool             `json:"blocked,omitzero"`
 
 	Until  string `json:"until,omitzero"`
-	For    string `json:"for,omitzero"` // only in requests
+	For    string `json:"for,omitzero"` // For appears only in requests.
 	Reason string `json:"reason,omitzero"`
 	By     string `json:"by,omitzero"`
 
 	// UntilPeriodEnd is only in requests. The node sets Until to the end of the customer's running period.
 	UntilPeriodEnd bool `json:"until_period_end,omitzero"`
 
-	// A node ignores these fields in a request, so that it accepts what it has listed.
+	// A node ignores the following fields in a request, so that it accepts what it has listed.
 
-	Verified bool `json:"verified,omitzero"` // By is the name of a token
+	Verified bool `json:"verified,omitzero"` // Verified is true if By is the name of a token.
 
 	At    string   `json:"at,omitzero"`
 	Hash  string   `json:"subject_hash,omitzero"`
 	Inert []string `json:"inert,omitzero"`
 
-	Overruled  []string `json:"overruled,omitzero"`   // parts that other overrides take precedence over
-	EachPeriod []string `json:"each_period,omitzero"` // buckets in which its extra outlasts the running period
+	Overruled  []string `json:"overruled,omitzero"`   // Overruled has the parts over which other overrides take precedence.
+	EachPeriod []string `json:"each_period,omitzero"` // EachPeriod has the buckets in which the extra outlasts the running period.
 }
 
 // JSON returns the override for an answer, without Hash and the fields that depend on the policy.

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// order keeps the subjects sorted between the pages of a list, so that a page costs no sort of the whole
-// index. It is empty until the first list, and again after many changes.
+// order caches the sorted subjects, so that each page of a list does not sort the whole index. It is empty until the first list,
+// and again after maxAdded new subjects. Index.writing protects it.
 type order struct {
 	sorted []string // sorted has the subjects' keys without a name, including those of deleted subjects. It is never changed in place.
 	added  []string // added has the keys of the subjects that were added since sorted was made.

@@ -38,7 +38,7 @@ func (s Subject) String() string {
 // Override changes the limits of one subject, in the buckets whose key contains it.
 type Override struct {
 	Subject Subject
-	Name    string // Name tells the overrides of a subject apart. It may be empty.
+	Name    string // Name distinguishes the overrides of one subject. It may be empty.
 
 	Flags      []string         // Flags replaces the request's flags, unless it is nil. An empty list means no flags.
 	Limits     map[string]int64 // Limits has a limit by bucket. 0 is a ban.
@@ -55,8 +55,8 @@ type Override struct {
 	Verified bool // Verified says that By is the name of a token. The node sets it.
 }
 
-// Summarize describes what an override changes, as in "plan PRO, monthly +10000, billing day 15". eachPeriod has
-// the buckets with a period, as far as the caller knows them.
+// Summarize describes what an override changes, as in "plan PRO, monthly +10000, billing day 15". eachPeriod names the buckets in
+// which an extra is described as applying in each period.
 func Summarize(o *Override, eachPeriod []string) string {
 	var parts []string
 	add := func(present bool, format string, args ...any) {

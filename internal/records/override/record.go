@@ -15,10 +15,10 @@ const (
 	separator = "\x00"
 )
 
-// Tags of fields, in the order of the encoding.
+// These are the tags of the fields, in the order of the encoding. Each comment says what the field's string and number hold.
 const (
 	tagBlocked    = 1 + iota
-	tagPlan       // the override sets flags, perhaps none
+	tagPlan       // neither; the tag means that the override sets the flags, perhaps to none
 	tagFlag       // string
 	tagLimit      // string: bucket; number
 	tagExtra      // string: bucket; number
@@ -52,7 +52,7 @@ func (o *Override) Encode() (key, value string) {
 		}
 	}
 	addAmounts := func(tag byte, amounts map[string]int64) {
-		buckets := make([]string, 0, 8) // slices.Sorted would allocate, which slows imports down
+		buckets := make([]string, 0, 8) // slices.Sorted would allocate, which slows imports down.
 		for bucket := range amounts {
 			buckets = append(buckets, bucket)
 		}
@@ -89,7 +89,7 @@ func Decode(key, value string) (Override, error) {
 
 var errMalformed = errors.New("override: malformed record")
 
-// newTerms checks a record, and returns the terms of that override alone.
+// newTerms validates a record, and returns the terms of that override alone.
 func newTerms(key, value string) (*Terms, error) {
 	if _, _, ok := ParseKey(key); !ok || value == "" {
 		return nil, errMalformed

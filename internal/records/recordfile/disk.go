@@ -25,7 +25,7 @@ var ErrStale = errors.New("it may bring back removed overrides")
 // DamagedSuffix ends the name under which a damaged file is kept.
 const DamagedSuffix = changelog.DamagedSuffix
 
-// slack is how many outdated bytes a file may have whatever its size.
+// slack is how many outdated bytes any file may have before compact rewrites it.
 const slack = 1 << 20
 
 // rewriteEvery bounds how long the file keeps customers' names that the set has dropped.
@@ -40,13 +40,13 @@ type disk struct {
 	id        fileID    // id identifies the present file in its frames. Each rewrite draws a new one.
 	size      int64     // size is the size that the file should have. It is 0 if the next write must replace the file.
 	rewriteAt time.Time // rewriteAt is when compact rewrites the file, however little of it is outdated.
-	damaged   bool      // damaged says that the file must be kept under another name when it is replaced.
+	damaged   bool      // damaged is true if the file must be kept under another name when it is replaced.
 	unusable  error     // unusable is why the file was not loaded, or nil. Such a file must not be replaced.
 }
 
 // load merges the file into the set, and returns the number of bytes that it had to skip.
 func (d *disk) load() (skipped int64, err error) {
-	_ = os.Remove(d.path + ".tmp") // of a rewrite that was interrupted
+	_ = os.Remove(d.path + ".tmp") // An interrupted rewrite may have left this file.
 	f, err := os.Open(d.path)
 	if err != nil {
 		return 0, err
@@ -63,15 +63,17 @@ func (d *disk) load() (skipped int64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	// After a kill, the last frames may be only in the kernel's cache.
+	// After a kill, the last frames may be only in the kernel's cache, so sync them before appending to the file.
 	if d.damaged = c.damaged; !c.damaged && c.skipped == 0 && d.fsync(f) == nil {
 		d.id, d.size = c.id, c.size
-		d.rewriteAt = time.Now().Add(time.Hour) // its age is unknown, but a starting node is busy
+		// The file's age is unknown, so rewrite it soon, but not while the node is starting.
+		d.rewriteAt = time.Now().Add(time.Hour)
 	}
 	return c.skipped, nil
 }
 
-// save makes entries durable that the set has accepted.
+// save makes the entries durable, which the set has already accepted. It appends them, or rewrites the file if that is missing or
+// has an unexpected size.
 func (d *disk) save(entries []records.Entry) error {
 	stat, err := os.Stat(d.path)
 	missing := errors.Is(err, fs.ErrNotExist)
@@ -82,14 +84,14 @@ func (d *disk) save(entries []records.Entry) error {
 	case d.unusable != nil:
 		return d.unusable
 	case err != nil && d.set.Digest() == 0:
-		return nil // a node without records needs no file
+		return nil // A node without records needs no file.
 	case err != nil && !missing:
 		return err
 	case d.size == 0 || d.size != stat.Size():
 		return d.rewrite()
 	case len(entries) == 0:
 		now := time.Now()
-		_ = os.Chtimes(d.path, now, now) // for MaxAge; only the file's owner may do that
+		_ = os.Chtimes(d.path, now, now) // This shows that the file is in use, for MaxAge. It fails unless the node owns the file.
 		return nil
 	}
 	return d.append(entries)
@@ -100,19 +102,20 @@ func (d *disk) append(entries []records.Entry) error {
 	if err != nil {
 		return err
 	}
-	defer f.Close() // fsync has reported any error
+	defer f.Close() // fsync has already reported any error.
 	err = writeEntries(f, d.id, slices.Values(entries))
 	before := d.size
 	if err == nil {
 		if err = d.fsync(f); err != nil {
-			d.size = 0 // Linux has dropped the pages, also those with the last seal
+			// Linux has dropped the pages, including the page with the last seal, so the next save must rewrite the file.
+			d.size = 0
 		}
 	}
 	if err == nil {
 		err = writeSeal(f, d.id)
 	}
 	if err != nil {
-		_ = f.Truncate(before) // if this fails too, the next save finds another size
+		_ = f.Truncate(before) // If this fails too, the next save finds an unexpected size, and rewrites the file.
 		return err
 	}
 	d.size, err = f.Seek(0, io.SeekCurrent)
@@ -133,7 +136,7 @@ func (d *disk) compact() error {
 	return nil
 }
 
-// rewrite replaces the file by one with the whole set. After an error one of the two is in place.
+// rewrite replaces the file with one that has the whole set. After an error, either the old file or the new one is in place.
 func (d *disk) rewrite() error {
 	var id fileID
 	rand.Read(id[:])
@@ -153,7 +156,7 @@ func (d *disk) rewrite() error {
 	return err
 }
 
-// syncReplacement syncs the new file. Only then may a damaged one be moved aside.
+// syncReplacement syncs the new file, and only then keeps a damaged old file under its other name.
 func (d *disk) syncReplacement(f *os.File) error {
 	if err := d.fsync(f); err != nil || !d.damaged {
 		return err

@@ -13,10 +13,10 @@ import (
 )
 
 const (
-	saveAfter  = time.Second      // for changes that nobody waits for
-	retryAfter = 10 * time.Second // after an error
-	checkEvery = 30 * time.Second // an idle node replaces a missing file, or shows that it is in use; see MaxAge
-	hungAfter  = 30 * time.Second // a write that takes longer is a problem
+	saveAfter  = time.Second      // delay of a save for which no call of Sync waits
+	retryAfter = 10 * time.Second // delay of the next save after an error
+	checkEvery = 30 * time.Second // how often an idle node replaces a missing file, or touches the file for MaxAge
+	hungAfter  = 30 * time.Second // time after which a running write counts as a problem
 
 	saveAt     = 4 << 20  // queued bytes at which a write begins at once
 	maxPending = 64 << 20 // queued bytes at which a rewrite replaces the queue
@@ -91,6 +91,7 @@ func signal(c chan<- struct{}) {
 	}
 }
 
+// queue is the set's journal. It queues entries, and asks run to save them.
 func (f *File) queue(entries []records.Entry) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -102,7 +103,7 @@ func (f *File) queue(entries []records.Entry) {
 	signal(f.soon)
 }
 
-// add adds entries to the queue, or drops the queue if it is too long. The caller must hold the lock.
+// add adds entries to the queue, or drops the queue if it is too long. The caller must hold f.mu.
 func (f *File) add(entries []records.Entry) {
 	for _, e := range entries {
 		f.bytes += len(e)
@@ -152,6 +153,7 @@ func (f *File) Close(ctx context.Context) error {
 	}
 }
 
+// run saves the queue: saveAfter after a change, at once if asked, and otherwise at regular intervals. It returns after Close.
 func (f *File) run() {
 	defer close(f.exited)
 	timer := time.NewTimer(checkEvery)

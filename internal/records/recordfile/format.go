@@ -8,9 +8,9 @@
 // A frame of kind 1 continues with a chunk of entries (see [records.Chunks]). A frame of kind 2 is a seal: all
 // frames before it had reached the disk when it was written.
 //
-// A reader skips bytes that are no intact frame. After the last seal they are a torn write, which nobody was
-// told had succeeded. Before a seal they are damage. A file that was cut short after a seal cannot be told from
-// one with a torn write.
+// A reader skips bytes that are not an intact frame. After the last seal they are a torn write, which was never reported as
+// successful. Before a seal they are damage. A file that was truncated after a seal is indistinguishable from a file with a torn
+// write.
 //
 // A chunk has about 16 KiB at most. testdata/version1.records is a sample.
 package recordfile
@@ -38,7 +38,7 @@ const (
 
 const (
 	idSize    = 8
-	chunkSize = 16 << 10 // about as much is lost with a damaged frame
+	chunkSize = 16 << 10 // About so many bytes are lost with one damaged frame.
 	maxFrame  = changelog.FrameOverhead + idSize + chunkSize + records.MaxEntry
 )
 
@@ -80,11 +80,11 @@ func read(from io.Reader, merge func([]records.Entry)) (c contents, err error) {
 			return c, err
 		}
 		if len(b) == 0 {
-			c.damaged = c.damaged || !sealed // a new file has a seal before it gets its name
+			c.damaged = c.damaged || !sealed // A new file has a seal before it gets its name, so a file without one is damaged.
 			return c, nil
 		}
 		if c.size == 0 && bytes.HasPrefix(b, []byte(header)) {
-			_, _ = r.Discard(len(header)) // it cannot fail after Peek
+			_, _ = r.Discard(len(header)) // Discard cannot fail after Peek.
 			c.size = int64(len(header))
 			continue
 		}
