@@ -214,7 +214,7 @@ func TestRefusesBadChecks(t *testing.T) {
 	)
 }
 
-// A call that needs two buckets does not use up the room for one.
+// A call that needs two buckets does not use up the capacity for one.
 func TestChecksWithoutCapacity(t *testing.T) {
 	for _, group := range []string{``, `,"group":"g"`} {
 		n := start(t, smallRoom("refuse", 4)) // half of it for callers without an account

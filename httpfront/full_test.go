@@ -11,7 +11,7 @@ func ofAddress(last int) string {
 	return fmt.Sprintf(`{"route":"GET /plain","caller":{"ip":"192.0.2.%d"}}`, last)
 }
 
-// Each caller has two buckets, so there is no room for the ninth caller.
+// Each caller has two buckets, so there is no capacity for the ninth caller.
 func TestFullOfLiveBuckets(t *testing.T) {
 	const fresh = `{"allowed":true,"headers":{},"effects":[],"degraded":false,"buckets":[` + callerBuckets + `]}`
 	const unestimated = "weir_full_total{policy=\"estimate\"} 0\n"
@@ -49,7 +49,7 @@ func TestFullOfLiveBuckets(t *testing.T) {
 	}
 }
 
-// Callers without an account can use only half of the room. Drained buckets make room for
+// Callers without an account can use only half of the capacity. Drained buckets free it for
 // others.
 func TestAddressesCannotUseAllCapacity(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {

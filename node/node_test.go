@@ -64,7 +64,7 @@ func TestOpenRefusesInvalidCredentials(t *testing.T) {
 	}
 }
 
-// tokenFront records the tokens that the node gives it.
+// tokenFront keeps the tokens that the node gives it.
 type tokenFront struct {
 	noFront
 	tokens []string

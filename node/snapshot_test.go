@@ -22,7 +22,7 @@ import (
 	"weir/tests/kit/effort"
 )
 
-// take takes a unit of a bucket with room for one.
+// take takes a unit of a bucket with capacity for one.
 func take(t *testing.T, n *Node) (allowed bool) {
 	t.Helper()
 	rule, err := leaky.NewRule(leaky.Bucket, 1, time.Hour)
@@ -140,7 +140,7 @@ func TestLastNodeSavesDecisionsMadeWhileItStops(t *testing.T) {
 	same(t, "after the restart", fmt.Sprint(take(t, n)), "false")
 }
 
-// stubSnapshots saves to the disks in order, and then to a good one. It records the faults.
+// stubSnapshots saves to the disks in order, and then to a good one. It collects the faults.
 func stubSnapshots(path string, reported *[]string, disks ...func() error) *snapshots {
 	var last atomic.Pointer[time.Time] // of a save
 	last.Store(new(time.Time))

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// node is a recorder with a clock that the test moves.
+// node is a Tracker with a clock that the test moves.
 type node struct {
 	*Tracker
 	t       *testing.T
@@ -286,7 +286,7 @@ func TestQuantiles(t *testing.T) {
 	}
 }
 
-// As long as a set has room, it counts its callers exactly, also with concurrent calls.
+// As long as a set is not full, it counts its callers exactly, also with concurrent calls.
 func TestCountsRefusalsOfCallers(t *testing.T) {
 	n := newNode(t, "a")
 	const each = 10_000

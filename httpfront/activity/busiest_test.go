@@ -10,7 +10,7 @@ import (
 	"weir/policy"
 )
 
-// stepper returns a recorder, and a function that ends so many steps.
+// stepper returns a Tracker, and a function that ends so many steps.
 func stepper(config Config) (*Tracker, func(steps int)) {
 	now := time.Unix(1e9, 0)
 	config.Now = func() time.Time { return now }

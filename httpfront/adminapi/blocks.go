@@ -27,7 +27,7 @@ type Block struct {
 	RetryAfter float64   `json:"retry_after"` // RetryAfter is the seconds until the block ends.
 	EndsAt     time.Time `json:"ends_at"`
 	Reason     string    `json:"reason"`
-	By         string    `json:"by"`                // By names the operator. It is empty if that is not recorded.
+	By         string    `json:"by"`                // By names the operator. It is empty if that is unknown.
 	Verified   bool      `json:"verified,omitzero"` // Verified says that By is the name of a token.
 
 	Params policy.Params `json:"params,omitzero"` // Params is set if the block is about a param's value.

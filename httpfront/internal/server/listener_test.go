@@ -55,7 +55,7 @@ func TestLimitsConnections(t *testing.T) {
 		ask("the first, still", first, "", false)
 		ask("the second, still", second, "", false)
 
-		// One ends: there is room for one, and no more.
+		// One ends: there is capacity for one, and no more.
 		ask("the first, at last", first, "Connection: close\r\n", true)
 		if !first.Ended() {
 			t.Fatal("the first goes on")
