@@ -116,6 +116,26 @@ func TestRefusalOnARouteWithoutThePlaceholderIgnoresItsOverrides(t *testing.T) {
 	})
 }
 
+func TestShadowRefusalBelongsToAParamOnlyIfItsCountDoes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const rules = "version: 1\nbuckets: {'a::org': {limit: 1, fixed: 1h, enforce: false}}\n" +
+			"routes: {GET /all: ['a::org'], GET /:org: ['a::org']}"
+		l, _, _ := limitertest.Start(t, rules, "n1")
+		for _, route := range []string{"GET /all", "GET /all", "GET /:org", "GET /:org"} {
+			_, err := l.Decide(t.Context(), &policy.Request{
+				Route: route, Params: policy.Params{"org": "acme"}, Caller: policy.Caller{Account: "ann"},
+			})
+			same(t, "error", err, nil)
+		}
+		acme := l.CustomerService().Value("org", "acme")
+		var routes []string
+		for _, r := range l.CustomerService().Search(t.Context(), customers.Search{Values: []uint64{acme}, Shadow: true}) {
+			routes = append(routes, r.Route)
+		}
+		same(t, "the routes of acme", fmt.Sprint(routes), "[GET /:org]")
+	})
+}
+
 func TestRefusalWithAParamInKeyAndNameGetsAnExtraOnce(t *testing.T) {
 	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
 		s.Edit("version: 1\nbuckets: {'a::org': {limit: 1, fixed: 1h, key: [params.org]}}")

@@ -8,6 +8,7 @@ import (
 // NoteShadowRefusal is [Service.NoteRefusal] for a request that a limit in shadow mode would have refused.
 func (sv *Service) NoteShadowRefusal(r *Refused) string {
 	r.showsAccount = sv.ShowsAccounts.Load()
+	r.dropNeedless(sv.engine.Policy())
 	return sv.shadows.add(r, sv.engine.Now(), sv.engine.Policy(), sv.engine.Keys)
 }
 
