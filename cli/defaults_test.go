@@ -47,6 +47,6 @@ func TestTokensOrAFlagOpenAPortBeyondLoopback(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		same(t, flags, fmt.Sprint(line.Serve.checkAddresses() == nil), fmt.Sprint(want))
+		same(t, flags, fmt.Sprint(line.Serve.validateAddresses() == nil), fmt.Sprint(want))
 	}
 }

@@ -20,9 +20,9 @@ import (
 // prefix begins the names of all variables that set flags.
 const prefix = "WEIR_"
 
-// checkEnvironment refuses variables that are one typo away from that of a flag: the setting would
+// validateEnvironment refuses variables that are one typo away from that of a flag: the setting would
 // silently have no effect.
-func checkEnvironment(environment []string) error {
+func validateEnvironment(environment []string) error {
 	var errs []error
 	for _, name := range unknownVariables(environment) {
 		known := knownVariables()

@@ -41,7 +41,7 @@ func TestOnlyMisspeltVariablesStopTheStart(t *testing.T) {
 		"WEIR_NODES_PORT_7946_UDP_ADDR=10.96.0.8":       "",
 	} {
 		got := ""
-		if err := checkEnvironment([]string{"PATH=/bin", entry}); err != nil {
+		if err := validateEnvironment([]string{"PATH=/bin", entry}); err != nil {
 			got = err.Error()
 		} else if unknownVariables([]string{entry}) != nil {
 			got = "warning"

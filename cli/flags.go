@@ -91,9 +91,9 @@ func parseFlags(args []string, stdout io.Writer) (command any, line *commandLine
 		kong.Help(printHelp),
 		kong.ValueFormatter(describeFlag),
 		withoutOtherCommands(args),
-		readingOf(parseDuration),
-		readingOf(parseLevel),
-		readingOf(parseNumber),
+		withParser(parseDuration),
+		withParser(parseLevel),
+		withParser(parseNumber),
 		kong.Vars{"version": "weir " + versionText()},
 	)
 	if err != nil {
@@ -116,7 +116,7 @@ func parseFlags(args []string, stdout io.Writer) (command any, line *commandLine
 	if _, isProxy := command.(*proxyFlags); isProxy { // it reads no variables
 		return command, line, nil
 	}
-	if err := checkEnvironment(os.Environ()); err != nil {
+	if err := validateEnvironment(os.Environ()); err != nil {
 		return nil, nil, err
 	}
 	settleAlternatives(ctx)
@@ -130,7 +130,7 @@ func parseFlags(args []string, stdout io.Writer) (command any, line *commandLine
 
 // config checks the flags and returns the configuration of the node.
 func (f *serveFlags) config(stderr io.Writer) (daemon.Config, error) {
-	if err := errors.Join(f.checkAddresses(), f.checkValues()); err != nil {
+	if err := errors.Join(f.validateAddresses(), f.validateValues()); err != nil {
 		return daemon.Config{}, err
 	}
 	rules, warnings, err := f.loadLimits()
@@ -224,16 +224,16 @@ func (l listener) waiver() string {
 // open reports whether strangers can use the listener.
 func (l listener) open() bool { return l.protection != "" && l.file == "" && reachable(l.address) }
 
-// checkAddresses refuses addresses that others cannot reach, and without --insecure those that
+// validateAddresses refuses addresses that others cannot reach, and without --insecure those that
 // strangers can use.
-func (f *serveFlags) checkAddresses() error {
+func (f *serveFlags) validateAddresses() error {
 	if f.Advertise != "" {
-		if err := checkAdvertise(f.Advertise); err != nil {
+		if err := validateAdvertise(f.Advertise); err != nil {
 			return fmt.Errorf("--advertise: %w", err)
 		}
 	}
 	for _, host := range f.AdminHost {
-		if err := checkHost(host); err != nil {
+		if err := validateHost(host); err != nil {
 			return fmt.Errorf("--admin-host: %w", err)
 		}
 	}
@@ -269,10 +269,10 @@ func hostOf(flag, address string) (string, error) {
 	return host, nil
 }
 
-// checkAdvertise is checkHost, but also accepts a network.
-func checkAdvertise(host string) error {
+// validateAdvertise is checkHost, but also accepts a network.
+func validateAdvertise(host string) error {
 	if !strings.Contains(host, "/") {
-		return checkHost(host)
+		return validateHost(host)
 	}
 	if _, err := netip.ParsePrefix(host); err != nil {
 		return fmt.Errorf("%q is neither a host nor a network, such as 10.0.0.0/8", host)
@@ -280,8 +280,8 @@ func checkAdvertise(host string) error {
 	return nil
 }
 
-// checkHost reports why others could not reach a node at the host.
-func checkHost(host string) error {
+// validateHost reports why others could not reach a node at the host.
+func validateHost(host string) error {
 	if unspecified(host) {
 		return fmt.Errorf("others cannot reach %q; write the address of this machine", host)
 	}
@@ -291,8 +291,8 @@ func checkHost(host string) error {
 	return nil
 }
 
-// checkValues refuses values that are out of bounds.
-func (f *serveFlags) checkValues() error {
+// validateValues refuses values that are out of bounds.
+func (f *serveFlags) validateValues() error {
 	if err := ring.CheckSeeds(f.Join); err != nil {
 		return fmt.Errorf("--join: %w", err)
 	}

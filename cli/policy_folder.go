@@ -44,8 +44,8 @@ func (f *checkFlags) checkFolder(stdout, stderr io.Writer) (status int, err erro
 	return console.ExitOK, nil
 }
 
-// proxyOfOne is the remedy for a proxy that is given several policies.
-const proxyOfOne = "a proxy limits one application, so give it one file; " +
+// singlePolicyRemedy is the remedy for a proxy that is given several policies.
+const singlePolicyRemedy = "a proxy limits one application, so give it one file; " +
 	"or run nodes with weir --policy FOLDER, and give the proxy --nodes http://HOST:PORT/ns/NAME"
 
 // refuseRepeatedPolicy returns an error if the arguments have --policy twice, although the command takes only one.
@@ -57,7 +57,7 @@ func refuseRepeatedPolicy(ctx *kong.Context, command any) error {
 	}
 	switch command.(type) {
 	case *proxyFlags:
-		return errors.New("--policy is given twice; " + proxyOfOne)
+		return errors.New("--policy is given twice; " + singlePolicyRemedy)
 	case *replay.Command:
 		return errors.New("--policy is given twice; give one file, and another as --compare")
 	}

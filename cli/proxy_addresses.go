@@ -56,8 +56,8 @@ func (f *proxyFlags) adminAddress() string {
 	return f.Admin
 }
 
-// checkLoop refuses an application at one of the proxy's own addresses.
-func (f *proxyFlags) checkLoop(to *url.URL) error {
+// refuseLoop refuses an application at one of the proxy's own addresses.
+func (f *proxyFlags) refuseLoop(to *url.URL) error {
 	err := f.findLoop(to)
 	if err == nil || !strings.EqualFold(to.Hostname(), "localhost") {
 		return err

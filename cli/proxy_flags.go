@@ -48,14 +48,14 @@ const maxTrustedHops = 1000 // as in a policy
 
 // config checks the flags, and returns those of the proxy itself.
 func (f *proxyFlags) config() (c proxy.Config, err error) {
-	if err := errors.Join(f.checkValues(), f.checkSource(), f.checkAddresses()); err != nil {
+	if err := errors.Join(f.validateValues(), f.validateSource(), f.validateAddresses()); err != nil {
 		return c, err
 	}
 	c.TrustedHops = *f.TrustedHops
 	if c.To, err = proxy.ParseUpstream(f.To); err != nil {
 		return c, fmt.Errorf("--to: %w", err)
 	}
-	if err := f.checkLoop(c.To); err != nil {
+	if err := f.refuseLoop(c.To); err != nil {
 		return c, err
 	}
 	if c.Headers, err = proxy.ParseHeaders(f.Header, c.TrustedHops); err != nil {
@@ -70,7 +70,7 @@ func (f *proxyFlags) config() (c proxy.Config, err error) {
 	return c, nil
 }
 
-func (f *proxyFlags) checkValues() error {
+func (f *proxyFlags) validateValues() error {
 	switch {
 	case f.To == "":
 		return errors.New("--to: give the address of the application, such as http://127.0.0.1:3000")
@@ -86,8 +86,8 @@ func (f *proxyFlags) checkValues() error {
 	return nil
 }
 
-// checkSource refuses flags that do not belong to the source of decisions: a node of its own, or a cluster.
-func (f *proxyFlags) checkSource() error {
+// validateSource refuses flags that do not belong to the source of decisions: a node of its own, or a cluster.
+func (f *proxyFlags) validateSource() error {
 	hasNode := f.Policy != ""
 	hasCluster := len(f.Nodes) > 0
 	switch {
@@ -104,14 +104,14 @@ func (f *proxyFlags) checkSource() error {
 	case hasCluster && f.ShowAccounts:
 		return errors.New("--show-accounts: with --nodes, the cluster knows the accounts; give the flag to its nodes")
 	case isDirectory(f.Policy):
-		return fmt.Errorf("--policy: %s is a folder; %s", f.Policy, proxyOfOne)
+		return fmt.Errorf("--policy: %s is a folder; %s", f.Policy, singlePolicyRemedy)
 	case isDirectory(f.Snapshot):
 		return fmt.Errorf("--snapshot: %s is a directory; name a file in it", f.Snapshot)
 	}
 	return nil
 }
 
-func (f *proxyFlags) checkAddresses() error {
+func (f *proxyFlags) validateAddresses() error {
 	if _, err := hostOf("listen", f.Listen); err != nil || f.Admin == "" {
 		return err
 	}

@@ -15,11 +15,11 @@ import (
 
 // routeCost says what the slowest usual request of a route waits for.
 type routeCost struct {
-	groups  [][]*policy.Bucket // neighbours that share a partition
-	apart   [2]*policy.Bucket  // share a partition without being neighbours; may be nil
-	carries bool               // a further round reads the counts of other plans
-	all     bool               // the groups are taken in mode all
-	leading int                // so many groups are taken in order before that
+	groups          [][]*policy.Bucket // neighbours that share a partition
+	apart           [2]*policy.Bucket  // share a partition without being neighbours; may be nil
+	readsOtherPlans bool               // a further round reads the counts of other plans
+	all             bool               // the groups are taken in mode all
+	leading         int                // so many groups are taken in order before that
 }
 
 // beginAlike begins the advice that puts many counts into one partition.
@@ -110,7 +110,7 @@ func costOfPlan(plan *policy.Plan) (cost routeCost) {
 		latest[partition] = b
 	}
 	for _, c := range plan.PeeksAtOtherPlans {
-		cost.carries = cost.carries || c.Partition != plan.Checks[0].Partition
+		cost.readsOtherPlans = cost.readsOtherPlans || c.Partition != plan.Checks[0].Partition
 	}
 	return cost
 }
@@ -122,7 +122,7 @@ func (c routeCost) roundTrips() string {
 		least = max(c.leading, 1) + 1
 		most = max(c.leading, 1) + min(1+together, txn.MaxRounds)
 	}
-	if c.carries {
+	if c.readsOtherPlans {
 		least++
 		most++
 	}

@@ -13,9 +13,9 @@ import (
 	"weir/internal/sheet"
 )
 
-// readingOf returns an option with which flags of the type T are read by parse. The errors of the library
+// withParser returns an option with which flags of the type T are read by parse. The errors of the library
 // suggest no value.
-func readingOf[T any](parse func(text string) (T, error)) kong.Option {
+func withParser[T any](parse func(text string) (T, error)) kong.Option {
 	return kong.TypeMapper(reflect.TypeFor[T](), kong.MapperFunc(func(ctx *kong.DecodeContext, target reflect.Value) error {
 		var text string
 		if err := ctx.Scan.PopValueInto("value", &text); err != nil {

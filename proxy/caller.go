@@ -37,7 +37,7 @@ func ParseHeaders(pairs []string, trustedHops int) (Headers, error) {
 		field, name, _ := strings.Cut(pair, "=")
 		field = strings.TrimSpace(field)
 		name = http.CanonicalHeaderKey(strings.TrimSpace(name))
-		if err := checkField(field, trustedHops); err != nil {
+		if err := validateField(field, trustedHops); err != nil {
 			return nil, err
 		}
 		switch {
@@ -56,7 +56,7 @@ func ParseHeaders(pairs []string, trustedHops int) (Headers, error) {
 	return h, nil
 }
 
-func checkField(field string, trustedHops int) error {
+func validateField(field string, trustedHops int) error {
 	param, isParam := strings.CutPrefix(field, "params.")
 	switch {
 	case field == "key", isParam && param != "":

@@ -33,8 +33,8 @@ type conn struct {
 	isClosing    atomic.Bool // isClosing says that Close was called. The connection lingers until abort.
 
 	// lanes.mu protects the following two fields.
-	lane  *lane // lane carries the connection's calls to an application of h2c. It is valid while calls is above 0.
-	calls int   // calls counts those calls under way.
+	h2c   *h2cTransport // lane carries the connection's calls to an application of h2c. It is valid while calls is above 0.
+	calls int           // calls counts those calls under way.
 
 	// [longHeads] bounds the memory of heads with the following fields.
 	awaitsHead   atomic.Bool  // awaitsHead says that what the server reads next begins or continues a head of HTTP/1.

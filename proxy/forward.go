@@ -22,7 +22,7 @@ const refundPatience = time.Minute
 func (p *Proxy) forward(w http.ResponseWriter, r *http.Request) {
 	v := visitOf(r)
 	connOf(r).isAllowed.Store(true)
-	defer v.leaveLane()
+	defer v.leaveH2CPool()
 	permit := weir.PermitFrom(r.Context())
 	d := permit.Decision()
 	v.limits = maps.Clone(w.Header())

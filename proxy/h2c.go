@@ -23,12 +23,12 @@ const (
 //
 // With GetBody, the transport would do the same. But it would also repeat a POST that has got PROTOCOL_ERROR, for a minute.
 func (t *transport) sendH2C(r *http.Request) (*http.Response, error) {
-	lane := visitOf(r).enterLane()
+	h2c := visitOf(r).enterH2CPool()
 	if r.Body == nil {
-		return lane.RoundTrip(r)
+		return h2c.RoundTrip(r)
 	}
 	kept := t.keep(r.Body)
-	resp, err := lane.RoundTrip(withBody(r, kept))
+	resp, err := h2c.RoundTrip(withBody(r, kept))
 	mayRepeat := isTurnedAway(err) && r.Context().Err() == nil // in all other cases, the transport may still read kept
 	isDropped := visitOf(r).body.end.Load() == dropped         // after a pause of keepTime
 	sendsAgain := mayRepeat && !isDropped && kept.size <= maxKept
@@ -42,7 +42,7 @@ func (t *transport) sendH2C(r *http.Request) (*http.Response, error) {
 		io.Closer
 	}{io.MultiReader(bytes.NewReader(kept.data), r.Body), r.Body})
 	defer close(again.decided)
-	return lane.RoundTrip(withBody(r, again))
+	return h2c.RoundTrip(withBody(r, again))
 }
 
 // unprocessed matches the errors that prove that the application has not begun a request. net/http exports only their

@@ -41,15 +41,15 @@ func (h *longHeads) charge(c *conn, size int, isWhole bool) bool {
 	}
 	charge := int64(max(size-free, 0))
 	if charge > 0 || c.charge.Load() > 0 { // the usual head needs no lock
-		for _, away := range h.account(c, charge, size > freeHead, isWhole) {
+		for _, away := range h.recharge(c, charge, size > freeHead, isWhole) {
 			away.abort() // this waits for its reader, so under the lock the heads of a flood would pile up
 		}
 	}
 	return !c.isTurnedAway.Load()
 }
 
-// account replaces the charge of a head, and returns those that are turned away for it.
-func (h *longHeads) account(c *conn, charge int64, isLong, isWhole bool) (away []*conn) {
+// recharge replaces the charge of a head, and returns those that are turned away for it.
+func (h *longHeads) recharge(c *conn, charge int64, isLong, isWhole bool) (away []*conn) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if c.isTurnedAway.Load() {

@@ -30,9 +30,9 @@ type listener struct {
 	lingerTime time.Duration // lingerTime is how long a peer may go on sending after its last answer.
 	silence    time.Duration // silence is how long a connection of a proxy in front must be silent before it is closed for a new one.
 	// patience is how long a new connection waits for a response to make room, before a silent connection is closed instead.
-	patience  time.Duration
-	wantsRoom atomic.Bool // wantsRoom says that the next response of HTTP/1 should close its connection.
-	heads     longHeads
+	patience      time.Duration
+	wantsEviction atomic.Bool // wantsEviction says that the next response of HTTP/1 should close its connection.
+	heads         longHeads
 
 	mu     sync.Mutex // mu protects the fields below.
 	conns  map[*conn]struct{}
@@ -77,11 +77,11 @@ func (l *listener) Accept() (net.Conn, error) {
 
 // awaitPlace takes a place for a connection. It returns false if the listener is closed first.
 func (l *listener) awaitPlace() bool {
-	defer l.wantsRoom.Store(false)
+	defer l.wantsEviction.Store(false)
 	began := time.Now()
 	for len(l.places) == cap(l.places) { // only Accept adds to it
 		l.warnings.log("too many connections; raise the limit of open files or of memory, or add a proxy", "connections", cap(l.places))
-		l.makeRoom(time.Since(began))
+		l.evict(time.Since(began))
 		select {
 		case l.places <- struct{}{}:
 			return true

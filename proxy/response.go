@@ -145,7 +145,7 @@ func (v *visit) WriteHeader(status int) {
 	if v.proxy.isStopping.Load() { // with HTTP/2, net/http sends GOAWAY for it
 		v.Header().Set("Connection", "close")
 	}
-	if v.makesRoom() {
+	if v.volunteersForEviction() {
 		v.Header().Set("Connection", "close")
 	}
 	v.ResponseWriter.WriteHeader(status)

@@ -42,7 +42,7 @@ func isUpstream(u *url.URL) bool {
 type transport struct {
 	http1 *http.Transport
 	fresh *http.Transport // fresh is like http1, but makes a new connection for each request.
-	h2c   *lanes          // h2c is nil unless the application speaks h2c.
+	h2c   *h2cPool        // h2c is nil unless the application speaks h2c.
 
 	keepTime time.Duration // keepTime is the constant of that name, unless a test raises it.
 
@@ -75,7 +75,7 @@ func newTransport(to *url.URL, memory int64) *transport {
 		ExpectContinueTimeout: time.Second,
 	}}
 	if to.Scheme == "h2c" {
-		t.h2c = newLanes(t.http1, responseWindow(memory))
+		t.h2c = newH2CPool(t.http1, responseWindow(memory))
 	}
 	t.fresh = t.http1.Clone()
 	t.fresh.DisableKeepAlives = true

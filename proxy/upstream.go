@@ -24,10 +24,10 @@ type upstreamConn struct {
 	end    context.CancelFunc
 	isUsed atomic.Bool // isUsed says that the connection has been given a request.
 
-	writing   sync.Mutex  // writing protects the fields below, and keeps the order of writes, as a socket's own lock does.
-	room      int         // room is how many further bytes Write may hold back.
-	collected []byte      // collected has the bytes that Write has held back.
-	flushing  *time.Timer // flushing sends them at the time limit. It is nil unless the connection collects.
+	writing    sync.Mutex  // writing protects the fields below, and keeps the order of writes, as a socket's own lock does.
+	bufferLeft int         // bufferLeft is how many further bytes Write may hold back.
+	collected  []byte      // collected has the bytes that Write has held back.
+	flushing   *time.Timer // flushing sends them at the time limit. It is nil unless the connection collects.
 }
 
 func newUpstreamConn(c net.Conn) *upstreamConn {
@@ -48,7 +48,7 @@ func upstreamConnOf(c net.Conn) *upstreamConn {
 func (c *upstreamConn) collect(limit time.Duration) {
 	c.writing.Lock()
 	defer c.writing.Unlock()
-	c.room = maxCollected
+	c.bufferLeft = maxCollected
 	c.flushing = time.AfterFunc(limit, c.flush)
 }
 
@@ -61,7 +61,7 @@ func (c *upstreamConn) flush() {
 func (c *upstreamConn) flushWithNextWrite() {
 	c.writing.Lock()
 	defer c.writing.Unlock()
-	c.room = 0
+	c.bufferLeft = 0
 }
 
 // Write discards what the application no longer takes. It may have answered without reading the body, and after an error
@@ -69,8 +69,8 @@ func (c *upstreamConn) flushWithNextWrite() {
 func (c *upstreamConn) Write(p []byte) (int, error) {
 	c.writing.Lock()
 	defer c.writing.Unlock()
-	if len(p) <= c.room {
-		c.room -= len(p)
+	if len(p) <= c.bufferLeft {
+		c.bufferLeft -= len(p)
 		c.collected = append(c.collected, p...)
 		return len(p), nil
 	}
@@ -90,7 +90,7 @@ func (c *upstreamConn) send(p []byte) error {
 		p = append(c.collected, p...)
 		c.flushing = nil
 		c.collected = nil
-		c.room = 0
+		c.bufferLeft = 0
 	}
 	if len(p) == 0 {
 		return nil

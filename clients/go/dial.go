@@ -26,16 +26,19 @@ const (
 // nodes, and one that hangs still accepts connections, so net.Dialer would choose it every time.
 type dialer struct {
 	net.Dialer
-	names names
+	dns dnsCache
 
 	mu     sync.Mutex
 	failed []string // IP addresses with ports, the latest last
 }
 
-// useNames lets the dialer resolve names. A late look-up takes at most a fifth of a node's share of the timeout.
-func (d *dialer) useNames(timeout time.Duration, log *slog.Logger) {
-	d.names = names{wait: min(lateAfter, timeout/20), log: log, byHost: make(map[string]*name), heard: make(map[netip.Addr]time.Time)}
-	d.names.find = func(ctx context.Context, host string) ([]net.IPAddr, error) {
+// useDNSCache lets the dialer resolve names. A late look-up takes at most a fifth of a node's share of the timeout.
+func (d *dialer) useDNSCache(timeout time.Duration, log *slog.Logger) {
+	d.dns = dnsCache{
+		wait: min(lateAfter, timeout/20), log: log,
+		byHost: make(map[string]*dnsEntry), answeredAt: make(map[netip.Addr]time.Time),
+	}
+	d.dns.find = func(ctx context.Context, host string) ([]net.IPAddr, error) {
 		return lookUp(ctx, cmp.Or(d.Resolver, net.DefaultResolver), host)
 	}
 }
@@ -64,8 +67,8 @@ func (d *dialer) dial(ctx context.Context, network, address string) (net.Conn, e
 	}
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	n, l := d.names.begin(host)
-	defer d.names.leave(n, l)
+	n, l := d.dns.begin(host)
+	defer d.dns.leave(n, l)
 	found, err := d.resolve(ctx, host, n, l)
 	if err != nil {
 		return nil, &net.OpError{Op: "dial", Net: network, Err: err}
@@ -87,12 +90,12 @@ func (d *dialer) dial(ctx context.Context, network, address string) (net.Conn, e
 }
 
 // resolve shows a trace of the call how long the connection has waited for its addresses.
-func (d *dialer) resolve(ctx context.Context, host string, n *name, l *lookup) ([]net.IPAddr, error) {
+func (d *dialer) resolve(ctx context.Context, host string, n *dnsEntry, l *lookup) ([]net.IPAddr, error) {
 	trace := httptrace.ContextClientTrace(ctx)
 	if trace != nil && trace.DNSStart != nil {
 		trace.DNSStart(httptrace.DNSStartInfo{Host: host})
 	}
-	found, err := d.names.resolve(ctx, host, n, l)
+	found, err := d.dns.resolve(ctx, host, n, l)
 	if trace != nil && trace.DNSDone != nil {
 		trace.DNSDone(httptrace.DNSDoneInfo{Addrs: slices.Clone(found), Err: err})
 	}

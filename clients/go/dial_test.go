@@ -36,14 +36,14 @@ func byName(t *testing.T, server *httptest.Server, name string, config Config) (
 
 // awaitLookups waits for the look-ups that outlast their connections.
 func awaitLookups(c *Client) {
-	c.dialer.names.mu.Lock()
+	c.dialer.dns.mu.Lock()
 	var running []*lookup
-	for _, n := range c.dialer.names.byHost {
+	for _, n := range c.dialer.dns.byHost {
 		if n.running != nil {
 			running = append(running, n.running)
 		}
 	}
-	c.dialer.names.mu.Unlock()
+	c.dialer.dns.mu.Unlock()
 	for _, l := range running {
 		<-l.done
 	}

@@ -64,7 +64,7 @@ type directConn struct {
 // newDirectPool returns nil for addresses that need net/http: those with an international
 // name or an IPv6 zone. On systems other than Unix that is all of them.
 func newDirectPool(u *url.URL, d *dialer) *directPool {
-	if !canCheckIdle || strings.ContainsFunc(u.Host, func(r rune) bool { return r > unicode.MaxASCII || r == '%' }) {
+	if !canInspectIdle || strings.ContainsFunc(u.Host, func(r rune) bool { return r > unicode.MaxASCII || r == '%' }) {
 		return nil
 	}
 	address := net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), defaultPorts[u.Scheme]))
@@ -110,7 +110,7 @@ func (p *directPool) post(ctx context.Context, call *call) (*http.Response, []by
 			return resp, text, err
 		}
 		p.closeIdle() // the node has probably restarted
-		call.doubtful = true
+		call.mayHaveCounted = true
 		break
 	}
 	call.connecting.Store(true)

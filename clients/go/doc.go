@@ -38,9 +38,9 @@
 //	public methods and types  client, request, decision, check, action, reserve, wait, requeue, verify
 //	batches                   queue, batch, distance
 //	the choice of a node      nodes, hints, primary, standby, slow
-//	a call, and its failures  call, repeat, timeout, patience, health, background, failure, strangers, remedy
+//	a call, and its failures  call, repeat, timeout, patience, health, background, failure, foreign, remedy
 //	outages                   away, fallback, outage
-//	connections and JSON      address, dial, names, direct, age, idle_*, json, reader
+//	connections and JSON      address, dial, dns, direct, age, idle_*, json, reader
 //	the permit                permit, slots, refund, visitor, waiter, exchange, upload, readahead
 //
 // The remaining sections also hold for the clients for JavaScript and Python.

@@ -2,7 +2,7 @@
 
 package weir
 
-// canCheckIdle is false, so all calls go through net/http, which watches idle connections.
-const canCheckIdle = false
+// canInspectIdle is false, so all calls go through net/http, which watches idle connections.
+const canInspectIdle = false
 
 func isSilent(uintptr) bool { return false }

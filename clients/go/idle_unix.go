@@ -4,8 +4,8 @@ package weir
 
 import "syscall"
 
-// canCheckIdle reports whether isSilent works on this system.
-const canCheckIdle = true
+// canInspectIdle reports whether isSilent works on this system.
+const canInspectIdle = true
 
 // isSilent reports, without waiting, whether a socket is still open and has received nothing.
 func isSilent(fd uintptr) bool {

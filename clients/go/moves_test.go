@@ -32,9 +32,11 @@ func TestCallFollowsNodeThatHasMovedWhileDNSIsSlow(t *testing.T) {
 		for _, action := range []Action{Take, Charge} {
 			server, _ := replaceable(t)
 			c, _ := byName(t, server, "weir.test", Config{Log: slog.New(slog.DiscardHandler)})
-			c.dialer.names.byHost["weir.test."] = &name{addresses: []net.IPAddr{{IP: net.IPv4(127, 0, 0, 2)}}, expires: time.Now().Add(maxStale)}
+			c.dialer.dns.byHost["weir.test."] = &dnsEntry{
+				addresses: []net.IPAddr{{IP: net.IPv4(127, 0, 0, 2)}}, expires: time.Now().Add(maxStale),
+			}
 			dialed, noteDial := context.WithCancel(t.Context())
-			c.dialer.names.find = func(context.Context, string) ([]net.IPAddr, error) {
+			c.dialer.dns.find = func(context.Context, string) ([]net.IPAddr, error) {
 				<-dialed.Done()
 				time.Sleep(30 * time.Millisecond)
 				return []net.IPAddr{{IP: net.IPv4(127, 0, 0, 1)}}, nil
@@ -117,7 +119,7 @@ func TestCloseEndsLookupsThatNoCallNeeds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, _ := New(Config{Nodes: []string{"http://weir.test"}, WhenAway: Failing, Log: slog.New(slog.DiscardHandler)})
 		var running atomic.Int32
-		c.dialer.names.find = func(ctx context.Context, _ string) ([]net.IPAddr, error) {
+		c.dialer.dns.find = func(ctx context.Context, _ string) ([]net.IPAddr, error) {
 			running.Add(1)
 			defer running.Add(-1)
 			<-ctx.Done()

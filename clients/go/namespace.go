@@ -17,8 +17,8 @@ var namespaceSuffix = regexp.MustCompile(`/ns/[^/]+$`)
 // hasNamespace reports whether the node's address chooses a namespace.
 func (n *node) hasNamespace() bool { return namespaceSuffix.MatchString(n.url) }
 
-// checkNamespaces refuses addresses of different namespaces, because the count of a request would depend on its node.
-func checkNamespaces(nodes []*node) error {
+// validateNamespaces refuses addresses of different namespaces, because the count of a request would depend on its node.
+func validateNamespaces(nodes []*node) error {
 	first := nodes[0]
 	for _, n := range nodes[1:] {
 		if namespaceSuffix.FindString(n.url) != namespaceSuffix.FindString(first.url) {

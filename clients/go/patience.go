@@ -20,55 +20,55 @@ type pings struct {
 	sent     time.Time // of the latest
 	answered time.Time // when the latest one with an answer was sent
 	patience float64   // its answer, from 0 to 1
-	heard    time.Time // when the node last showed that it lives
+	aliveAt  time.Time // when the node last showed that it lives
 }
 
 // noteAlive notes that the node has answered a call, or that an overloaded one hears it.
 func (p *pings) noteAlive() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.heard = time.Now()
+	p.aliveAt = time.Now()
 }
 
-// lag reports whether the node was alive in the given time before now, but answered no ping. Pings often need a new
+// areLagging reports whether the node was alive in the given time before now, but answered no ping. Pings often need a new
 // connection, which takes long if either side is overloaded. The caller must hold mu.
-func (p *pings) lag(within time.Duration) bool {
-	return time.Since(p.heard) < within && time.Since(p.answered) > within
+func (p *pings) areLagging(within time.Duration) bool {
+	return time.Since(p.aliveAt) < within && time.Since(p.answered) > within
 }
 
 // attempt is one try of a call at one node.
 type attempt struct {
-	client      *Client
-	node        *node
-	call        *call
-	began       time.Time
-	share, left time.Duration // of the call's time: the node's part, and all that is left
-	extended    atomic.Int64  // the most time that a ping has granted
+	client         *Client
+	node           *node
+	call           *call
+	began          time.Time
+	allotted, left time.Duration // of the call's time: the node's part, and all that is left
+	extended       atomic.Int64  // the most time that a ping has granted
 }
 
 // limit returns how long the attempt may take.
-func (a *attempt) limit() time.Duration { return max(a.share, time.Duration(a.extended.Load())) }
+func (a *attempt) limit() time.Duration { return max(a.allotted, time.Duration(a.extended.Load())) }
 
-// queued reports whether the node seems overloaded, so that the attempt has got all the time that is left.
-func (a *attempt) queued() bool { return time.Duration(a.extended.Load()) >= a.left }
+// isNodeOverloaded reports whether the node seems overloaded, so that the attempt has got all the time that is left.
+func (a *attempt) isNodeOverloaded() bool { return time.Duration(a.extended.Load()) >= a.left }
 
 // extend returns the limit. When that is near, it pings the node at intervals.
 func (a *attempt) extend(passed time.Duration) time.Duration {
-	notice := a.share * 3 / 5
+	notice := a.allotted * 3 / 5
 	if passed < a.limit()-notice || a.limit() >= a.left || a.call.connecting.Load() {
 		return a.limit()
 	}
 	p := &a.node.pings
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.answered.Sub(a.began) >= a.share/3 { // before that, the other nodes may not have noticed a hang
+	if p.answered.Sub(a.began) >= a.allotted/3 { // before that, the other nodes may not have noticed a hang
 		granted := int64(p.patience * float64(a.left))
 		if granted > int64(a.limit()) {
 			a.extended.Store(granted)
 			return a.limit()
 		}
 	}
-	if passed >= a.limit() && p.lag(notice) {
+	if passed >= a.limit() && p.areLagging(notice) {
 		a.extended.Store(int64(min(passed+notice/3, a.left)))
 	}
 	if passed < a.limit() && time.Since(p.sent) >= notice/3 {
@@ -90,8 +90,8 @@ func (c *Client) ping(n *node, sent time.Time, within time.Duration) {
 	var answer struct{ Patience float64 }
 	_ = json.Unmarshal(text, &answer) // any other answer grants nothing
 	if answer.Patience >= 1 {
-		for _, heard := range c.nodes.all {
-			heard.pings.noteAlive()
+		for _, each := range c.nodes.all {
+			each.pings.noteAlive()
 		}
 	}
 	p := &n.pings

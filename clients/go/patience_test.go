@@ -94,7 +94,7 @@ func TestTimelinesOfPings(t *testing.T) {
 			w.serve("a", hang)
 			c := w.client(Config{}, "a")
 			n := c.nodes.all[0]
-			a := &attempt{client: c, node: n, call: new(call), began: began, share: time.Duration(line.Share) * ms, left: time.Second}
+			a := &attempt{client: c, node: n, call: new(call), began: began, allotted: time.Duration(line.Share) * ms, left: time.Second}
 			for {
 				switch now() {
 				case 0: // stands for never
@@ -147,7 +147,7 @@ func TestOverloadedNodeVouchesForTheOthers(t *testing.T) {
 			w.serve("a", allowAll)
 			c := w.client(Config{}, "a", "b")
 			c.ping(c.nodes.all[0], time.Now(), time.Second)
-			same(t, "calls wait for the other node", c.nodes.all[1].pings.lag(time.Second), want)
+			same(t, "calls wait for the other node", c.nodes.all[1].pings.areLagging(time.Second), want)
 		})
 	}
 }

@@ -16,11 +16,11 @@ import (
 // With encoding/json in its place, a decision costs the client 25 % more CPU time for a single
 // caller, and 130 % more for 64 concurrent ones.
 type reader struct {
-	text   []byte
-	at     int
-	depth  int // of nested arrays and objects
-	failed bool
-	names  [4]string // see name
+	text     []byte
+	at       int
+	depth    int // of nested arrays and objects
+	failed   bool
+	interned [4]string // see name
 }
 
 // maxDepth is far deeper than any answer of weir.
@@ -182,17 +182,17 @@ func (r *reader) quoted() (text []byte, escaped bool) {
 
 func (r *reader) string() string { return string(r.unquoted()) }
 
-// name reads a string that the answers of a call are likely to share.
-func (r *reader) name() string {
+// internedString reads a string that the answers of a call are likely to share.
+func (r *reader) internedString() string {
 	text := r.unquoted()
-	for _, name := range r.names {
+	for _, name := range r.interned {
 		if name == string(text) {
 			return name
 		}
 	}
-	copy(r.names[1:], r.names[:])
-	r.names[0] = string(text)
-	return r.names[0]
+	copy(r.interned[1:], r.interned[:])
+	r.interned[0] = string(text)
+	return r.interned[0]
 }
 
 // unquoted reads a string and returns its value, which may share memory with the text.

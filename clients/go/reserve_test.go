@@ -11,9 +11,9 @@ import (
 	"testing"
 )
 
-// record starts a node that gives the answers in turn, and allows all later requests. For an
+// captureRequests starts a node that gives the answers in turn, and allows all later requests. For an
 // empty answer it hangs up. The returned function lists the requests so far.
-func record(w *world, answers ...string) (requests func() string) {
+func captureRequests(w *world, answers ...string) (requests func() string) {
 	received := make(chan string, 10)
 	w.serve("a", answerEach(func(request string) string {
 		at := len(received)
@@ -60,7 +60,7 @@ func TestSettleSendsTheDifferenceOnce(t *testing.T) {
 				if c.answer == "" {
 					answers = append(answers, "") // the only address is tried twice
 				}
-				requests, client := record(w, answers...), w.client(Config{}, "a")
+				requests, client := captureRequests(w, answers...), w.client(Config{}, "a")
 				ctx, cancel := context.WithCancel(t.Context())
 				var r *Reservation
 				var err error
@@ -81,7 +81,7 @@ func TestSettleSendsTheDifferenceOnce(t *testing.T) {
 
 func TestSettleSendsTheRequestAsReserved(t *testing.T) {
 	simulate(t, func(t *testing.T, w *world) {
-		requests := record(w)
+		requests := captureRequests(w)
 		request := Request{Limits: map[string]int{"a": 7}, Caller: Caller{Flags: []string{"PRO"}}}
 		_, r, _ := w.client(Config{}, "a").Reserve(t.Context(), request, 2)
 		request.Limits["a"], request.Caller.Flags[0] = 8, "FREE"
@@ -94,7 +94,7 @@ func TestSettleSendsTheRequestAsReserved(t *testing.T) {
 
 func TestSettleDoesNotRepeatLostCall(t *testing.T) {
 	simulate(t, func(t *testing.T, w *world) {
-		requests := record(w, anyJSON, "")
+		requests := captureRequests(w, anyJSON, "")
 		_, r, _ := w.client(Config{}, "a").Reserve(t.Context(), request, 2)
 		same(t, "negative", r.Settle(t.Context(), -1).Error(), "weir: cannot settle -1 units; the number must not be negative")
 		same(t, "lost", errors.Is(r.Settle(t.Context(), 5), ErrAway), true)
@@ -105,7 +105,7 @@ func TestSettleDoesNotRepeatLostCall(t *testing.T) {
 
 func TestSettleCostsChargesAndRefunds(t *testing.T) {
 	simulate(t, func(t *testing.T, w *world) {
-		requests, ctx := record(w, anyJSON, ""), t.Context()
+		requests, ctx := captureRequests(w, anyJSON, ""), t.Context()
 		fixed := Request{Cost: new(3), Costs: map[string]int{"images": 2}}
 		_, r, _ := w.client(Config{}, "a").ReserveCosts(ctx, fixed, map[string]int{"in": 900, "out": 0, "cached": 5})
 		same(t, "unnamed", r.Settle(ctx, 1).Error(), "weir: the reservation has named costs; use SettleCosts")

@@ -15,8 +15,8 @@ const (
 	// defaultWindow is the size of both receive windows of net/http's server: that of a stream, and that of a connection.
 	defaultWindow = 1 << 20
 
-	// longUploadShare divides Config.MaxWaiting to bound all long uploads together. Each keeps a stream's window in memory.
-	longUploadShare = 4
+	// longUploadDivisor divides Config.MaxWaiting to bound all long uploads together. Each keeps a stream's window in memory.
+	longUploadDivisor = 4
 
 	windowWarning = "a long upload over HTTP/2 is refused instead of waiting for a slot, because it would stall the others of its " +
 		"connection; set the server's HTTP2.MaxReceiveBufferPerStream far below HTTP2.MaxReceiveBufferPerConnection"
@@ -33,7 +33,7 @@ type longUploads struct {
 func (u *longUploads) enter(connection any, mostOfConnection int, maxWaiting int64) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if u.byConnection[connection] >= mostOfConnection || u.total*longUploadShare >= maxWaiting {
+	if u.byConnection[connection] >= mostOfConnection || u.total*longUploadDivisor >= maxWaiting {
 		return false
 	}
 	if u.byConnection == nil {

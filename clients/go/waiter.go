@@ -31,7 +31,7 @@ const (
 
 // place is the part of an answer that tells a request to keep waiting.
 type place struct {
-	name  string
+	id    string
 	askIn time.Duration
 }
 
@@ -209,7 +209,7 @@ func (w *waiter) pause() time.Duration {
 // ask sends the request with its place, and keeps the answer in w.decision.
 func (w *waiter) ask(ctx context.Context) (isFinal bool, err error) {
 	w.lastAskAt = time.Now()
-	w.placeAtNode = w.decision.place.name
+	w.placeAtNode = w.decision.place.id
 	followsFailure := !w.unansweredSince.IsZero()
 	isOutOfPatience := followsFailure && w.lastAskAt.Sub(w.unansweredSince) >= waiterPatience
 	a := ask{

@@ -40,8 +40,8 @@ type Access struct {
 const maxAnswer = 8 << 20 // bytes; a cluster of a thousand members takes less
 
 var (
-	errNotFound = errors.New("HTTP 404: this is the other port of the node, an earlier version, or weir proxy --nodes")
-	errRefused  = errors.New("connection refused, so no node listens there")
+	errNotFound          = errors.New("HTTP 404: this is the other port of the node, an earlier version, or weir proxy --nodes")
+	errConnectionRefused = errors.New("connection refused, so no node listens there")
 )
 
 // send sends a request to the node and returns the body of the answer. The path may have a query,
@@ -90,7 +90,7 @@ func (a *Access) send(address, path string, body []byte, roles ...string) ([]byt
 		err = unansweredError{err}
 	case isProblem, err == errNotFound:
 	default:
-		if err = a.explain(err, node); err != errRefused {
+		if err = a.explain(err, node); err != errConnectionRefused {
 			err = errors.New(printable(err.Error()))
 		}
 		if connected.Load() {
@@ -196,7 +196,7 @@ func (a *Access) explain(err error, node *url.URL) error {
 	case errors.Is(err, io.EOF):
 		return fmt.Errorf("no answer; if the node uses TLS, ask https://%s", node.Host)
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return errRefused
+		return errConnectionRefused
 	case errors.Is(err, http.ErrSchemeMismatch):
 		return fmt.Errorf("the node does not use TLS; ask http://%s", node.Host)
 	case errors.As(err, &unnamed):

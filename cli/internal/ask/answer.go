@@ -35,7 +35,7 @@ type report interface {
 func (p *AdminPort) show(stdout io.Writer, path string, request any, found report) error {
 	line, err := p.ask(path, request, found)
 	if request != nil {
-		err = p.withCheck(err, "weir status")
+		err = p.withOutcomeHint(err, "weir status")
 	}
 	if err != nil {
 		return err

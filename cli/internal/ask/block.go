@@ -66,7 +66,7 @@ func (b *Block) Run(stdout io.Writer) error {
 	for done, caller := range callers {
 		line, err := b.ask("/v1/block", b.request(caller), &found)
 		if err != nil {
-			return b.withCheck(withProgress(err, done, len(callers)), whyCommand(&b.Caller, b.Param))
+			return b.withOutcomeHint(withProgress(err, done, len(callers)), whyCommand(&b.Caller, b.Param))
 		}
 		lines += line
 	}
@@ -82,7 +82,7 @@ func (b *Block) blockParam(stdout io.Writer) error {
 	var found adminapi.Blocked
 	line, err := b.ask("/v1/block", b.request(ref), &found)
 	if err != nil {
-		return b.withCheck(err, whyCommand(&b.Caller, b.Param))
+		return b.withOutcomeHint(err, whyCommand(&b.Caller, b.Param))
 	}
 	text := fmt.Sprintf("%s is blocked until %s\nThis covers only requests that count in a bucket with params.%s in its key\n",
 		printable(b.Param.subject().String()), endOf(found.Block), printable(b.Param.name))
@@ -145,7 +145,7 @@ func (u *Unblock) Run(stdout io.Writer) error {
 	for done, caller := range callers {
 		line, err := u.ask(u.sign("/v1/unblock", withReason(nil, u.Reason)), caller, &found)
 		if err != nil {
-			return u.withCheck(withProgress(err, done, len(callers)), whyCommand(&u.Caller, u.Param))
+			return u.withOutcomeHint(withProgress(err, done, len(callers)), whyCommand(&u.Caller, u.Param))
 		}
 		lines += line
 		was = was || found.Was
@@ -222,7 +222,7 @@ func (u *Unblock) unblockParam(stdout io.Writer) error {
 	var found adminapi.Unblocked
 	line, err := u.ask(u.sign("/v1/unblock", withReason(nil, u.Reason)), ref, &found)
 	if err != nil {
-		return u.withCheck(err, whyCommand(&u.Caller, u.Param))
+		return u.withOutcomeHint(err, whyCommand(&u.Caller, u.Param))
 	}
 	text := u.describe(found.Was, &search{Param: ref.Params})
 	if found.Was {

@@ -24,7 +24,7 @@ func (t *Top) showBusiest(stdout io.Writer) error {
 func (t *top) describeBusiest() string {
 	var b strings.Builder
 	busiest := t.Busiest
-	fmt.Fprintf(&b, "Most requests %s, on all nodes, estimated from a sample of 1 in %d\n", t.span(), busiest.Sample)
+	fmt.Fprintf(&b, "Most requests %s, on all nodes, estimated from a sample of 1 in %d\n", t.describeInterval(), busiest.Sample)
 	b.WriteString(describeSilent(busiest.Missing))
 	count := func(n uint64) string { return english.Number(int64(n)) }
 	mostAreChecks := busiest.Unexamined > busiest.Requests

@@ -15,8 +15,8 @@ type Caller struct {
 	Hash    string `name:"caller" help:"Hash of a caller, from weir top." env:"-" placeholder:"HASH" group:"Caller:"`
 }
 
-// check reports whether exactly one flag is given.
-func (c *Caller) check() error {
+// validate reports whether exactly one flag is given.
+func (c *Caller) validate() error {
 	given := 0
 	for _, value := range []string{c.Account, c.IP, c.Hash} {
 		if value != "" {
@@ -29,8 +29,8 @@ func (c *Caller) check() error {
 	return nil
 }
 
-// name returns the caller as the subject of a sentence.
-func (c *Caller) name() string {
+// label returns the caller as the subject of a sentence.
+func (c *Caller) label() string {
 	switch {
 	case c.Account != "":
 		return "Account " + printable(c.Account)
@@ -53,7 +53,7 @@ type Credential struct {
 	Application string `help:"Only bearer tokens of this application." env:"-" placeholder:"ID" group:"Caller:"`
 }
 
-func (c *Credential) check(caller *Caller) error {
+func (c *Credential) validate(caller *Caller) error {
 	switch {
 	case caller.Account == "" && (c.Kind != "" || c.Application != ""):
 		return errors.New("--credential and --application need --account")
@@ -77,9 +77,9 @@ func (c *Credential) kinds() []string {
 // subject returns what a command with these flags changes, as the subject of a sentence.
 func (c *Credential) subject(caller *Caller) string {
 	if kinds := c.kinds(); len(kinds) == 1 {
-		return caller.name() + " (" + describeCredential(kinds[0], c.Application) + ")"
+		return caller.label() + " (" + describeCredential(kinds[0], c.Application) + ")"
 	}
-	return caller.name()
+	return caller.label()
 }
 
 // exception names similar callers that the command does not change.
@@ -101,7 +101,7 @@ func paramRef(param Param, caller *Caller, credential *Credential) (adminapi.Cal
 // refs returns the callers that the flags stand for: each credential of an account is a caller of
 // its own.
 func (p *AdminPort) refs(caller *Caller, credential *Credential) ([]adminapi.CallerRef, error) {
-	if err := errors.Join(caller.check(), credential.check(caller)); err != nil {
+	if err := errors.Join(caller.validate(), credential.validate(caller)); err != nil {
 		return nil, err
 	}
 	switch {

@@ -19,8 +19,8 @@ func (b *bucket) used() int64 {
 
 // isPenalizedWhileEmpty reports whether only a penalty can be why the bucket refuses.
 func isPenalizedWhileEmpty(b bucket) bool {
-	hasRoom := b.Limit > 0 && b.used() == 0
-	return hasRoom && !b.Allowed && !b.Never
+	isEmpty := b.Limit > 0 && b.used() == 0
+	return isEmpty && !b.Allowed && !b.Never
 }
 
 // peekBefore returns the buckets that a reset or a refund is about to change, or nil if they are unknown. The

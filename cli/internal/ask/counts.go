@@ -41,12 +41,12 @@ func (p *Purge) Run(stdout io.Writer) error {
 	var found purged
 	line, err := p.ask(p.sign("/v1/purge", nil), adminapi.PurgeRequest{UpTo: p.UpTo, DryRun: p.DryRun}, &found)
 	if !p.DryRun {
-		err = p.withCheck(err, commandText("weir purge --dry-run").with("up-to", fmt.Sprint(p.UpTo)))
+		err = p.withOutcomeHint(err, commandText("weir purge --dry-run").with("up-to", fmt.Sprint(p.UpTo)))
 	}
 	if err != nil {
 		return err
 	}
-	return cmp.Or(p.print(stdout, found.describe(), line), checkReached(found.Unreached))
+	return cmp.Or(p.print(stdout, found.describe(), line), errIfUnreached(found.Unreached))
 }
 
 type purged struct{ adminapi.Purged }
@@ -87,7 +87,7 @@ Exit status: 0, or 1 if a member did not answer, or 2 after an error.`
 func (d *Dismiss) Run(stdout io.Writer) error {
 	var found dismissed
 	err := d.show(stdout, d.sign("/v1/dismiss", nil), struct{}{}, &found)
-	return cmp.Or(err, checkReached(found.Unreached))
+	return cmp.Or(err, errIfUnreached(found.Unreached))
 }
 
 type dismissed struct{ adminapi.Dismissed }
@@ -114,7 +114,7 @@ func (unreachedError) Error() string {
 // IsPrinted says that the command's output has this result already.
 func (unreachedError) IsPrinted() {}
 
-func checkReached(unreached int) error {
+func errIfUnreached(unreached int) error {
 	if unreached > 0 {
 		return unreachedError{}
 	}

@@ -46,8 +46,8 @@ func describeEffect(e *preview.Effect) string {
 		b.WriteString("\n" + describeChanges(turned, nil))
 	}
 	notes := describeFinding(e.Inert, "would become inert") + describeFinding(e.Overruled, "would be overruled")
-	for _, anew := range e.Refills {
-		notes += printable(fmt.Sprintf("%q would begin anew: %s", anew.Bucket, anew.Reason)) + "\n"
+	for _, refill := range e.Refills {
+		notes += printable(fmt.Sprintf("%q would begin anew: %s", refill.Bucket, refill.Reason)) + "\n"
 	}
 	if notes += describeCaveats(e); notes != "" {
 		b.WriteString("\n" + notes)
@@ -94,7 +94,7 @@ func describeChanges(changes []preview.Change, given map[string]string) string {
 	for _, c := range changes {
 		bucket, used, outcome := printable(c.Bucket), "-", outcomeOf(&c)
 		if given != nil {
-			bucket = nameOf(&c, given)
+			bucket = labelOf(&c, given)
 		}
 		if c.Unknown {
 			used = "?"
@@ -124,8 +124,8 @@ func describeChanges(changes []preview.Change, given map[string]string) string {
 	return b.String()
 }
 
-// nameOf returns the bucket of a change with the parts of its key that the operator has not given.
-func nameOf(c *preview.Change, given map[string]string) string {
+// labelOf returns the bucket of a change with the parts of its key that the operator has not given.
+func labelOf(c *preview.Change, given map[string]string) string {
 	rest := maps.Clone(c.Key)
 	maps.DeleteFunc(rest, func(part, _ string) bool { return given[part] != "" })
 	if len(rest) == 0 {
@@ -221,7 +221,7 @@ func describeCustomerEffect(e *preview.Effect, s override.Subject, overrides []o
 
 // describeRefusing returns the end of a sentence that begins with "refused".
 func describeRefusing(c *preview.Change, given map[string]string, overrides []override.JSON) string {
-	text := "by bucket " + nameOf(c, given)
+	text := "by bucket " + labelOf(c, given)
 	switch {
 	case c.After.Limit == 0:
 		return text + ", whose limit is 0"
@@ -266,12 +266,12 @@ func describeCalendar(c *preview.Change, given map[string]string) string {
 	}
 	if c.Calendar.From.IsZero() && c.Unknown {
 		return fmt.Sprintf("In %s, %s when a running period ends. weir cannot see the running periods; one that begins now ends at %s\n",
-			nameOf(c, given), change, minute(c.Ends))
+			labelOf(c, given), change, minute(c.Ends))
 	}
 	if c.Calendar.From.IsZero() {
-		return fmt.Sprintf("In %s, %s at once; the period ends at %s\n", nameOf(c, given), change, minute(c.Ends))
+		return fmt.Sprintf("In %s, %s at once; the period ends at %s\n", labelOf(c, given), change, minute(c.Ends))
 	}
-	return fmt.Sprintf("In %s, %s from %s, when the running period ends\n", nameOf(c, given), change, minute(c.Calendar.From))
+	return fmt.Sprintf("In %s, %s from %s, when the running period ends\n", labelOf(c, given), change, minute(c.Calendar.From))
 }
 
 // describeRefusals returns the lines of weir status that say how much the cluster refuses.

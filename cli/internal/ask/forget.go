@@ -33,7 +33,7 @@ Exit status: 0, or 1 if a living member did not answer, or 2 after an error.`
 func (f *Forget) Run(stdout io.Writer) error {
 	var found forgotten
 	err := f.show(stdout, f.sign("/v1/forget", nil), adminapi.ForgetRequest{Member: f.Member}, &found)
-	return cmp.Or(err, checkReached(found.Unreached))
+	return cmp.Or(err, errIfUnreached(found.Unreached))
 }
 
 type forgotten struct{ adminapi.Forgotten }

@@ -8,8 +8,8 @@ import (
 	"weir/internal/namespace"
 )
 
-// checkNamespace returns an error if the value of --namespace is malformed. It may be empty.
-func checkNamespace(name string) error {
+// validateNamespace returns an error if the value of --namespace is malformed. It may be empty.
+func validateNamespace(name string) error {
 	if name == "" || namespace.IsName(name) {
 		return nil
 	}

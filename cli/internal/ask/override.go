@@ -92,13 +92,13 @@ func (o *OverrideSet) Run(stdout io.Writer) error {
 	if _, err := o.askOverrides(overridesPath+"?"+queryOf(subject).Encode(), nil, &before); err != nil {
 		return err
 	}
-	if err := o.checkEndOfExtras(request, before.Overrides); err != nil {
+	if err := o.requireEndOfExtras(request, before.Overrides); err != nil {
 		return err
 	}
 	var found adminapi.OverridesSet
 	line, err := o.changeOverrides(o.sign(overridesPath, nil), request, &found)
 	if err != nil {
-		return o.withCheck(o.suggestName(err), o.listCommand())
+		return o.withOutcomeHint(o.suggestName(err), o.listCommand())
 	}
 	outcome := "is set"
 	for _, j := range before.Overrides {
@@ -117,9 +117,9 @@ func (o *OverrideSet) Run(stdout io.Writer) error {
 	return o.print(stdout, text, line)
 }
 
-// checkEndOfExtras refuses an extra in a period unless the operator has said when it ends, because it returns in each period.
+// requireEndOfExtras refuses an extra in a period unless the operator has said when it ends, because it returns in each period.
 // A dry run tells which buckets have periods, since the role overrides may not read the policy.
-func (o *OverrideSet) checkEndOfExtras(request *override.JSON, stored []override.JSON) error {
+func (o *OverrideSet) requireEndOfExtras(request *override.JSON, stored []override.JSON) error {
 	if len(request.Extra) == 0 || o.For != "" || o.Until != "" {
 		return nil
 	}
@@ -406,7 +406,7 @@ func (o *OverrideRemove) Run(stdout io.Writer) (wasSet bool, err error) {
 	var found adminapi.OverrideRemoved
 	line, err := o.changeOverrides("DELETE "+o.sign(overridesPath, query), nil, &found)
 	if err != nil {
-		return false, o.withCheck(err, o.listCommand())
+		return false, o.withOutcomeHint(err, o.listCommand())
 	}
 	text := "The " + describeOverride(subject, o.Name) + " is removed\n" + warningsOf(found.Written) + describeCustomerEffect(found.Effect, subject, found.Overrides) + describeLockout(found.Effect)
 	if !found.Was {

@@ -41,7 +41,7 @@ func cutColumn(flag string) (name string, c column, ok bool) {
 
 const columnHint = "account, params.NAME, name, flags, limits.BUCKET, extra.BUCKET, billing_day, zone, until, for or reason"
 
-func (n *columnNames) check() error {
+func (n *columnNames) validate() error {
 	for _, flag := range n.Column.values() {
 		if _, _, ok := cutColumn(flag); !ok {
 			return fmt.Errorf("--column %.80q: write the name in the file, =, and one of %s", flag, columnHint)

@@ -211,7 +211,7 @@ func unescape(text string) string {
 	}
 	return escapePattern.ReplaceAllStringFunc(text, func(found string) string {
 		n, _ := strconv.ParseInt(found[2:], 16, 32) // the pattern has only digits
-		if c := rune(n); c == '\\' || isCommand(c) {
+		if c := rune(n); c == '\\' || isUnsafeRune(c) {
 			return string(c)
 		}
 		return found

@@ -24,7 +24,7 @@ func ReadOverrides(path string, p *policy.Policy, narrow func(*override.Override
 	for _, warning := range file.warnings {
 		warnings = append(warnings, path+": "+printable(warning))
 	}
-	index, check, inertParts := new(override.Index), customers.OverrideValidator(p), 0
+	index, validate, inertParts := new(override.Index), customers.OverrideValidator(p), 0
 	for _, row := range file.rows {
 		o, err := row.override()
 		if err == nil && !narrow(&o) {
@@ -32,7 +32,7 @@ func ReadOverrides(path string, p *policy.Policy, narrow func(*override.Override
 		}
 		var inert []*policy.FieldError
 		if err == nil {
-			inert, err = check(&o)
+			inert, err = validate(&o)
 		}
 		if err == nil {
 			err = index.Set(o.Encode())

@@ -64,7 +64,7 @@ To remove many overrides, import their rows with the column for set to 1s and wi
 
 // Run checks the file, sets its overrides, and prints how many have changed.
 func (o *OverrideImport) Run(stdout io.Writer) error {
-	if err := o.columnNames.check(); err != nil {
+	if err := o.columnNames.validate(); err != nil {
 		return err
 	}
 	file, err := readOverrideFile(o.File, &o.columnNames)
@@ -85,7 +85,7 @@ func (o *OverrideImport) Run(stdout io.Writer) error {
 		sum, err = o.sendLists(file, lists, nil)
 		if err := cmp.Or(err, file.err(o.File)); err != nil {
 			err = fmt.Errorf("%w; at least %d of %d overrides are set, and repeating the import is harmless", err, sum.Added+sum.Changed+sum.Unchanged, len(file.rows))
-			return o.withCheck(err, "weir override list")
+			return o.withOutcomeHint(err, "weir override list")
 		}
 	}
 	o.warnOfUnended(file)

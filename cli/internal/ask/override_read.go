@@ -159,8 +159,8 @@ func (r *overrideReader) readUntil(j *override.JSON) error {
 	return err
 }
 
-// checkEnd returns an error that shows only after the last row, and its line.
-func (r *overrideReader) checkEnd() (line int, _ error) {
+// finalError returns an error that shows only after the last row, and its line.
+func (r *overrideReader) finalError() (line int, _ error) {
 	switch {
 	case r.lastTotal.count > 0:
 		return r.lastTotal.line, fmt.Errorf("line %d: %w", r.lastTotal.line, sheet.TotalError(r.lastTotal.text))
@@ -201,7 +201,7 @@ func (r *overrideReader) read(j *override.JSON, c column, cell sheet.Cell) (err 
 	case "account":
 		j.Account, err = r.readID(cell)
 	case "params":
-		j.Params = made(j.Params)
+		j.Params = orNewMap(j.Params)
 		j.Params[c.key], err = r.readID(cell)
 	case "name":
 		j.Name = text
@@ -212,10 +212,10 @@ func (r *overrideReader) read(j *override.JSON, c column, cell sheet.Cell) (err 
 			}
 		}
 	case "limits":
-		j.Limits = made(j.Limits)
+		j.Limits = orNewMap(j.Limits)
 		j.Limits[c.key], err = sheet.ParseAmount(text, r.DecimalComma())
 	case "extra":
-		j.Extra = made(j.Extra)
+		j.Extra = orNewMap(j.Extra)
 		j.Extra[c.key], err = sheet.ParseAmount(text, r.DecimalComma())
 	case "billing_day":
 		day, err := sheet.ParseAmount(text, r.DecimalComma())
@@ -243,8 +243,8 @@ func (r *overrideReader) readID(cell sheet.Cell) (string, error) {
 	return unescape(id), err
 }
 
-// made returns the map, or a new one if it is nil.
-func made[V any](m map[string]V) map[string]V {
+// orNewMap returns the map, or a new one if it is nil.
+func orNewMap[V any](m map[string]V) map[string]V {
 	if m == nil {
 		return make(map[string]V)
 	}

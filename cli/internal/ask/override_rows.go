@@ -69,7 +69,7 @@ func readOverrideFile(path string, names *columnNames) (*importFile, error) {
 			f.bad = append(f.bad, badRow{line, err.Error()})
 		}
 	}
-	if line, err := r.checkEnd(); err != nil && !f.hasEnoughBad() {
+	if line, err := r.finalError(); err != nil && !f.hasEnoughBad() {
 		f.bad = append(f.bad, badRow{line, err.Error()})
 	}
 	f.warnings = r.warnings()

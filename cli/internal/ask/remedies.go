@@ -13,7 +13,7 @@ const defaultAPI = "127.0.0.1:8080"
 
 // suggestProxy adds a remedy if nothing listens at the default address of the API. The node of a proxy has only an admin port.
 func suggestProxy(err error, api, admin string) error {
-	if errors.Is(err, errRefused) && api == defaultAPI && admin == "" {
+	if errors.Is(err, errConnectionRefused) && api == defaultAPI && admin == "" {
 		return fmt.Errorf("%w; to ask weir proxy --policy, add --admin 127.0.0.1:8081", err)
 	}
 	return err

@@ -8,9 +8,9 @@ func TestOnlyTheRefusedDefaultAddressSuggestsTheProxy(t *testing.T) {
 		err              error
 		api, admin, want string
 	}{
-		{errRefused, "127.0.0.1:8080", "", refused + "; to ask weir proxy --policy, add --admin 127.0.0.1:8081"},
-		{errRefused, "10.0.0.1:8080", "", refused},
-		{errRefused, "127.0.0.1:8080", "127.0.0.1:8081", refused},
+		{errConnectionRefused, "127.0.0.1:8080", "", refused + "; to ask weir proxy --policy, add --admin 127.0.0.1:8081"},
+		{errConnectionRefused, "10.0.0.1:8080", "", refused},
+		{errConnectionRefused, "127.0.0.1:8080", "127.0.0.1:8081", refused},
 		{errNotFound, "127.0.0.1:8080", "", errNotFound.Error()},
 	} {
 		if got := suggestProxy(c.err, c.api, c.admin).Error(); got != c.want {

@@ -26,16 +26,16 @@ func (s *search) params() map[string]string {
 	return all
 }
 
-// checkNamespace returns an error if --namespace is malformed, or has no key to narrow.
-func (s *search) checkNamespace() error {
+// validateNamespace returns an error if --namespace is malformed, or has no key to narrow.
+func (s *search) validateNamespace() error {
 	if s.Namespace != "" && s.Key == "" {
 		return errors.New("--namespace is only for --key; callers belong to all namespaces, and a bucket is named as in --bucket shop/user")
 	}
-	return checkNamespace(s.Namespace)
+	return validateNamespace(s.Namespace)
 }
 
-// name returns the subject of a sentence, or "" if no flag is given.
-func (s *search) name() string {
+// label returns the subject of a sentence, or "" if no flag is given.
+func (s *search) label() string {
 	var words []string
 	if s.Bucket != "" {
 		words = append(words, "Bucket "+printable(s.Bucket))

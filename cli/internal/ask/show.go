@@ -40,7 +40,7 @@ It asks a running node if you give --admin, or --namespace without --policy. A n
 
 // Run prints the file. If the operator has chosen none of several, stderr gets the names of the others.
 func (s *Show) Run(stdout, stderr io.Writer) (good bool, err error) {
-	if err := checkNamespace(s.Namespace); err != nil {
+	if err := validateNamespace(s.Namespace); err != nil {
 		return false, err
 	}
 	read := s.readFromDisk
@@ -64,7 +64,7 @@ func (s *Show) readFromNode() (source []byte, others []string, err error) {
 	if others, err = s.namespaces(); err != nil { // this also shows that a node answers
 		return nil, nil, err
 	}
-	if err := s.checkAmong(others); err != nil {
+	if err := s.requireKnownNamespace(others); err != nil {
 		return nil, nil, err
 	}
 	source, err = s.send(s.Admin, "/v1/policy?"+url.Values{"namespace": {s.Namespace}}.Encode(), nil, "admin")
@@ -82,7 +82,7 @@ func (s *Show) readFromDisk() (source []byte, others []string, err error) {
 			others = append(others, ns.Name)
 		}
 	}
-	if err := s.checkAmong(others); err != nil {
+	if err := s.requireKnownNamespace(others); err != nil {
 		return nil, nil, err
 	}
 	chosen := cmp.Or(s.Namespace, policy.DefaultNamespace)
@@ -96,8 +96,8 @@ func (s *Show) readFromDisk() (source []byte, others []string, err error) {
 	return ns.Source(), others, nil
 }
 
-// checkAmong returns an error if --namespace is neither the default one nor one of the others.
-func (s *Show) checkAmong(others []string) error {
+// requireKnownNamespace returns an error if --namespace is neither the default one nor one of the others.
+func (s *Show) requireKnownNamespace(others []string) error {
 	known := append([]string{policy.DefaultNamespace}, others...)
 	if s.Namespace == "" || slices.Contains(known, s.Namespace) {
 		return nil

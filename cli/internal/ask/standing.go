@@ -19,8 +19,8 @@ import (
 // standing is one limit of a customer in the answer of POST /v1/why.
 type standing limiter.Standing
 
-// name returns the bucket with the parts of its key that the operator has not given.
-func (s *standing) name(given map[string]string) string {
+// label returns the bucket with the parts of its key that the operator has not given.
+func (s *standing) label(given map[string]string) string {
 	rest := maps.Clone(s.Key)
 	maps.DeleteFunc(rest, func(part, _ string) bool { _, ok := given[part]; return ok })
 	if len(rest) == 0 {
@@ -29,17 +29,17 @@ func (s *standing) name(given map[string]string) string {
 	return printable(s.Bucket) + " (" + describeParams(rest) + ")"
 }
 
-// describePenalty follows the name of a bucket whose penalty lasts.
-const describePenalty = ", which blocks it for exceeding the limit"
+// penaltySuffix follows the name of a bucket whose penalty lasts.
+const penaltySuffix = ", which blocks it for exceeding the limit"
 
-// byEstimate follows the name of a bucket or rule in which a key has no count of its own.
-const byEstimate = ", by a full node's estimate"
+// approximateSuffix follows the name of a bucket or rule in which a key has no count of its own.
+const approximateSuffix = ", by a full node's estimate"
 
 // describeRefusal returns the end of a sentence that begins with "refused".
 func (s *standing) describeRefusal(given map[string]string) string {
-	name := s.name(given)
+	name := s.label(given)
 	if s.Approximate {
-		name += byEstimate
+		name += approximateSuffix
 	}
 	if s.Rule != "" {
 		return s.describeRule("by rule " + name)
@@ -82,7 +82,7 @@ func (s *standing) describeCause(by string) string {
 	case s.Limit == 0:
 		return by + ", whose limit is 0"
 	case !s.BlockedUntil.IsZero():
-		return by + describePenalty + ", free again in " + wait(s.RetryAfter)
+		return by + penaltySuffix + ", free again in " + wait(s.RetryAfter)
 	case s.Wait > 0:
 		return by + ", unless a slot is free within " + wait(s.Wait)
 	case leaky.KindLabelled(s.Kind).Tickets:
@@ -182,7 +182,7 @@ func tableOfLimits(limits []limiter.Standing, given map[string]string) *table {
 		if s.Approximate {
 			used = "~" + used
 		}
-		t.add(s.name(given), used, limitOf(s.Usage), back, s.source())
+		t.add(s.label(given), used, limitOf(s.Usage), back, s.source())
 	}
 	return t
 }

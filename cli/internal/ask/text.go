@@ -19,7 +19,7 @@ func printable(text string) string {
 	text = strings.ToValidUTF8(text, string(utf8.RuneError))
 	var b strings.Builder
 	for _, c := range text {
-		if isCommand(c) {
+		if isUnsafeRune(c) {
 			fmt.Fprintf(&b, `\u%04x`, c)
 		} else {
 			b.WriteRune(c)
@@ -39,7 +39,7 @@ func (p PrintableLines) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-func isCommand(c rune) bool {
+func isUnsafeRune(c rune) bool {
 	return unicode.IsControl(c) || unicode.Is(unicode.Bidi_Control, c) || c == '\u2028' || c == '\u2029'
 }
 

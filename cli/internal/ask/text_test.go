@@ -69,7 +69,7 @@ func TestAnswersAreEscaped(t *testing.T) {
 	top.Top.Top = activity.Top{Seconds: 1, Callers: make([]activity.Caller, 1), Buckets: []activity.Bucket{{Name: evil}}}
 	top.Callers[0].Hash = evil
 	top.addresses = map[string]string{evil: describeOrigin([]customers.Refusal{{IP: evil}})}
-	caller := (&Caller{Account: evil}).name()
+	caller := (&Caller{Account: evil}).label()
 	for _, tt := range []struct {
 		lines int
 		text  string
@@ -79,7 +79,8 @@ func TestAnswersAreEscaped(t *testing.T) {
 		{9, top.describe()}, {2, (&reloaded{adminapi.Reloaded{Policy: evil, Warnings: []string{evil}}}).describe()},
 		{2, (&forgotten{adminapi.Forgotten{Member: evil, Unreached: 1}}).describe()}, {5, describeBuckets(d.Buckets, false)},
 	} {
-		if strings.ContainsFunc(strings.ReplaceAll(tt.text, "\n", ""), isCommand) || !strings.Contains(tt.text, `\u001b]0;x\u0007\u000a`) {
+		if strings.ContainsFunc(strings.ReplaceAll(tt.text, "\n", ""), isUnsafeRune) ||
+			!strings.Contains(tt.text, `\u001b]0;x\u0007\u000a`) {
 			t.Errorf("prints %q", tt.text)
 		}
 		if lines := strings.Count(tt.text, "\n"); lines != tt.lines {

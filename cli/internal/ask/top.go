@@ -55,8 +55,8 @@ type top struct {
 	addresses map[string]string // the text that follows each caller's name, by hash
 }
 
-// span returns the time that the lists cover. It is shorter after a start of all nodes.
-func (t *top) span() string {
+// describeInterval returns the time that the lists cover. It is shorter after a start of all nodes.
+func (t *top) describeInterval() string {
 	if t.Since.IsZero() {
 		return "in the last " + wait(float64(t.Seconds))
 	}
@@ -76,9 +76,9 @@ func (t *top) describe() string {
 		rows = nil
 	}
 	if len(t.Callers)+len(t.Buckets)+len(t.Keys) == 0 {
-		fmt.Fprintf(&b, "No request was refused %s, not counting the last 5 seconds or /v1/check\n", t.span())
+		fmt.Fprintf(&b, "No request was refused %s, not counting the last 5 seconds or /v1/check\n", t.describeInterval())
 	} else {
-		fmt.Fprintf(&b, "Most refusals %s, on all nodes\n", t.span())
+		fmt.Fprintf(&b, "Most refusals %s, on all nodes\n", t.describeInterval())
 	}
 	b.WriteString(describeSilent(t.Missing))
 	for _, bucket := range t.Buckets {

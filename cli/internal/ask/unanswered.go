@@ -20,12 +20,12 @@ func isUnanswered(err error) bool {
 	return ok
 }
 
-// withCheck adds a command that shows the outcome to the error of a change, if that outcome is unknown.
-func (a *Access) withCheck(err error, check commandText) error {
+// withOutcomeHint adds a command that shows the outcome to the error of a change, if that outcome is unknown.
+func (a *Access) withOutcomeHint(err error, command commandText) error {
 	if !isUnanswered(err) {
 		return err
 	}
-	return fmt.Errorf("%w; the change may have been applied; check with %s", err, printable(string(a.withFlags(check))))
+	return fmt.Errorf("%w; the change may have been applied; check with %s", err, printable(string(a.withFlags(command))))
 }
 
 // withFlags adds the flags by which this command has reached the node.
@@ -38,9 +38,9 @@ func (p *AdminPort) withFlags(c commandText) commandText {
 	return p.Access.withFlags(c.with("admin", withoutPasswords(p.Admin)))
 }
 
-// withCheck is like that of [Access], for a command that asks the same admin ports.
-func (p *AdminPort) withCheck(err error, check commandText) error {
-	return p.Access.withCheck(err, check.with("admin", withoutPasswords(p.Admin)))
+// withOutcomeHint is like that of [Access], for a command that asks the same admin ports.
+func (p *AdminPort) withOutcomeHint(err error, command commandText) error {
+	return p.Access.withOutcomeHint(err, command.with("admin", withoutPasswords(p.Admin)))
 }
 
 // withoutPasswords hides the passwords in a list of addresses.

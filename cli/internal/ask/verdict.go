@@ -53,7 +53,7 @@ func (r *reasons) onlyWaits() bool {
 func (r *reasons) describeWaits() string {
 	var waits []string
 	for _, s := range r.Verdict.Limits {
-		waits = append(waits, "up to "+wait(s.Wait)+" for a slot of bucket "+(*standing)(&s).name(r.given))
+		waits = append(waits, "up to "+wait(s.Wait)+" for a slot of bucket "+(*standing)(&s).label(r.given))
 	}
 	return "wait " + joinCauses(waits)
 }
@@ -110,10 +110,10 @@ func causesIn(refusals []customers.Refusal) (causes []string) {
 		by := cause(r.Reason, bucketOf(&r))
 		isBlocked := !r.BlockedUntil.IsZero()
 		if isBlocked {
-			by = cause(limiter.ReasonBucket, bucketOf(&r)) + describePenalty
+			by = cause(limiter.ReasonBucket, bucketOf(&r)) + penaltySuffix
 		}
 		if r.Approximate {
-			by += byEstimate
+			by += approximateSuffix
 		}
 		if r.Oversized > 0 {
 			by += ", at a cost of " + english.Number(r.Oversized)

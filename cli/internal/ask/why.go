@@ -61,7 +61,7 @@ func (w *Why) Run(stdout io.Writer) (free bool, err error) {
 	if err := search.takeKey(); err != nil {
 		return false, err
 	}
-	if err := search.checkNamespace(); err != nil {
+	if err := search.validateNamespace(); err != nil {
 		return false, err
 	}
 	if !w.accepts(search) {
@@ -71,9 +71,9 @@ func (w *Why) Run(stdout io.Writer) (free bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	caller := cmp.Or(search.name(), w.name())
+	caller := cmp.Or(search.label(), w.label())
 	if w.Caller != (Caller{}) && len(search.Param) > 0 {
-		caller = w.name() + " with " + search.name()
+		caller = w.label() + " with " + search.label()
 	}
 	if w.IP != "" && !slices.ContainsFunc(found.Refusals, func(r customers.Refusal) bool { return r.Credential != "" }) {
 		caller += " (without an account)"
@@ -86,9 +86,9 @@ func (w *Why) Run(stdout io.Writer) (free bool, err error) {
 // accepts reports whether the flags name one caller, perhaps with params, or else a search.
 func (w *Why) accepts(s *search) bool {
 	if w.Caller == (Caller{}) {
-		return s.name() != ""
+		return s.label() != ""
 	}
-	return w.check() == nil && s.Key == "" && s.Bucket == "" && len(s.Descriptor) == 0
+	return w.validate() == nil && s.Key == "" && s.Bucket == "" && len(s.Descriptor) == 0
 }
 
 // why asks the node about a caller, a search, or both.
@@ -98,7 +98,7 @@ func (p *AdminPort) why(c *Caller, s *search) (found *reasons, line string, err 
 		Person:   adminapi.Person{Account: c.Account, IP: c.IP, Hash: c.Hash},
 		Selector: adminapi.Selector{Bucket: s.Bucket, Key: s.Key, Namespace: s.Namespace, Params: s.params(), Limits: wantsLimits},
 	}
-	found = &reasons{given: make(map[string]string), ip: c.IP, isSearch: s.name() != "", port: p}
+	found = &reasons{given: make(map[string]string), ip: c.IP, isSearch: s.label() != "", port: p}
 	found.hasOnlyParams = *c == Caller{} && len(s.Param) > 0
 	found.bucket = s.Bucket
 	found.hasCounts = wantsLimits && !clientip.IsNetwork(c.IP)

@@ -44,8 +44,8 @@ func (d *Document) Compare(p *policy.Policy, options Options) *Report {
 			continue
 		}
 		nearest, isTypo := c.index.similar(route)
-		if doubt := c.doubt(route, nearest, isTypo); doubt != "" {
-			r.gaps = append(r.gaps, "the route "+route.Name+", "+doubt)
+		if reason := c.whyMayMatch(route, nearest, isTypo); reason != "" {
+			r.gaps = append(r.gaps, "the route "+route.Name+", "+reason)
 			continue
 		}
 		if nearest == nil && len(r.misses) < maxSearches {
@@ -119,8 +119,8 @@ func (c *comparison) isCertain(route *policy.Route) bool {
 	return c.knowsBase || c.withoutBase.reaching[route] != nil
 }
 
-// doubt says why a route that is not certain may still match. It returns "" if the route cannot.
-func (c *comparison) doubt(route *policy.Route, nearest *operation, isTypo bool) string {
+// whyMayMatch says why a route that is not certain may still match. It returns "" if the route cannot.
+func (c *comparison) whyMayMatch(route *policy.Route, nearest *operation, isTypo bool) string {
 	if o := c.withBase.reaching[route]; o != nil {
 		return fmt.Sprintf("which matches if weir sees paths with %[1]s (--base-path %[1]s), and limits nothing if it does not (--base-path /)", c.baseFor(route, o))
 	}

@@ -30,7 +30,7 @@ var versionDirective = regexp.MustCompile(`^((?:\s|[#%].*\n)*)%YAML`)
 
 // decode returns the value of a text in JSON or YAML.
 func decode(text []byte) (value any, err error) {
-	if estimateValues(text) > maxValues {
+	if approximateValues(text) > maxValues {
 		const text = "the document has more than about %s values; leave out the schemas of bodies, and the examples"
 		return nil, fmt.Errorf(text, english.Number(maxValues))
 	}
@@ -58,9 +58,9 @@ func decode(text []byte) (value any, err error) {
 	return value, nil
 }
 
-// estimateValues counts the marks that can begin a value, or a key with its value. Package yaml has no limit of its own, and
+// approximateValues counts the marks that can begin a value, or a key with its value. Package yaml has no limit of its own, and
 // builds its whole tree at once.
-func estimateValues(text []byte) (n int) {
+func approximateValues(text []byte) (n int) {
 	isYAML := !isJSON(text)
 	for i, c := range text {
 		switch c {

@@ -7,15 +7,15 @@ import (
 	"weir/policy"
 )
 
-// neglected is a server with operations that have their limit only on other servers.
-type neglected struct {
+// neglectedServer is a server with operations that have their limit only on other servers.
+type neglectedServer struct {
 	base  string
 	first string // of those operations
 	more  int
 }
 
 // neglectedServers returns them in the order of the document.
-func (c *comparison) neglectedServers() (servers []neglected) {
+func (c *comparison) neglectedServers() (servers []neglectedServer) {
 	positions := make(map[string]int) // by base
 	for i := range c.operations {
 		o := &c.operations[i]
@@ -25,7 +25,7 @@ func (c *comparison) neglectedServers() (servers []neglected) {
 				continue
 			}
 			positions[base] = len(servers)
-			servers = append(servers, neglected{base: base, first: o.method + " " + base + o.path})
+			servers = append(servers, neglectedServer{base: base, first: o.method + " " + base + o.path})
 		}
 	}
 	return servers

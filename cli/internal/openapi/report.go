@@ -13,7 +13,7 @@ type Report struct {
 	operations  int
 	unrouted    []string // operations without a route of their own
 	hasFallback bool
-	neglected   []neglected
+	neglected   []neglectedServer
 	misses      []miss
 	gaps        []string // what was not examined, and why
 }
@@ -64,7 +64,7 @@ func (r *Report) String() string {
 	return b.String()
 }
 
-func writeNeglected(b *strings.Builder, servers []neglected) {
+func writeNeglected(b *strings.Builder, servers []neglectedServer) {
 	if len(servers) > 0 {
 		b.WriteString("Operations that have their limit only on another server (--base-path chooses the servers):\n")
 	}

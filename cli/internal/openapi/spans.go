@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// spanMark ends a parameter whose values can have any number of segments, as in a route.
-const spanMark = "...}"
+// spanSuffix ends a parameter whose values can have any number of segments, as in a route.
+const spanSuffix = "...}"
 
 var (
 	// parameter also matches one with a template, such as {name=projects/*}.
@@ -38,7 +38,7 @@ func (d *Document) spellOut(root object, path string, owners ...object) string {
 		case fixedTemplate.MatchString(template):
 			return strings.ReplaceAll(template, "*", "{"+name+"}")
 		case template == "**", strings.Contains(template, "/"), spanningName.MatchString(name):
-			return "{" + spanningName.ReplaceAllString(name, "") + spanMark
+			return "{" + spanningName.ReplaceAllString(name, "") + spanSuffix
 		}
 		return written
 	}))
@@ -119,7 +119,7 @@ func templateOf(declaration object, patterns []string) string {
 	return "*"
 }
 
-func spans(text string) bool { return strings.Contains(text, spanMark) }
+func spans(text string) bool { return strings.Contains(text, spanSuffix) }
 
 // widen returns the target with n more segments in its spanning parameter. Several such parameters, and the
 // segments between them, count as one.

@@ -168,9 +168,9 @@ func (p *prober) mayBeTwoWindows(ctx context.Context) bool {
 func (p *prober) reportNoRefusal(ctx context.Context, last response, took time.Duration) {
 	level := Fault
 	text := fmt.Sprintf("%s (%d), one at a time in %.1f s, and none was refused", p.servedText(), p.first.status, took.Seconds())
-	if doubt := p.doubt(last, took); doubt != "" {
+	if reason := p.whyInconclusive(last, took); reason != "" {
 		level = Unsure
-		text += ". " + doubt
+		text += ". " + reason
 	} else if p.Expect > 0 && p.mayBeTwoWindows(ctx) {
 		level = Unsure
 		text += ", but the next was. Each process may count alone. Or a fixed window has ended meanwhile, so run again"
@@ -196,8 +196,8 @@ const usualLimit = 50
 // their window is long.
 func (p *prober) isLikeLogin() bool { return !p.plain.isSafe() && p.Expect > 0 && p.Expect < 10 }
 
-// doubt says why a working limit may have served every request, or returns "".
-func (p *prober) doubt(last response, took time.Duration) string {
+// whyInconclusive says why a working limit may have served every request, or returns "".
+func (p *prober) whyInconclusive(last response, took time.Duration) string {
 	before, announced := p.first.remaining()
 	after, stillAnnounced := last.remaining()
 	mayBeIntended := p.Expect == 0 || before < p.Expect

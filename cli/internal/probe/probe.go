@@ -92,7 +92,7 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	} else {
 		o.Max = cmp.Or(o.Max, 100)
 	}
-	if err := errors.Join(o.checkNumbers(), o.checkConsent(plain)); err != nil {
+	if err := errors.Join(o.validateNumbers(), o.requireConsent(plain)); err != nil {
 		return nil, err
 	}
 	p := &prober{Options: o, plain: plain, serial: rand.IntN(1 << 30), start: o.Now(), report: Report{Verdict: OK}}
@@ -138,7 +138,7 @@ func (p *prober) dropConditions() {
 
 func (p *prober) elapsed() time.Duration { return p.Now().Sub(p.start) }
 
-func (o Options) checkNumbers() error {
+func (o Options) validateNumbers() error {
 	isInvalid := func(status int) bool { return status < 100 || status > 599 }
 	switch {
 	case o.Expect < 0:
@@ -161,7 +161,7 @@ func (o Options) checkNumbers() error {
 	return nil
 }
 
-func (o Options) checkConsent(r request) error {
+func (o Options) requireConsent(r request) error {
 	const advice = "The requests are real: they spend the limit, and can start a block. Use staging and a test account, and give --yes"
 	switch {
 	case o.Yes:

@@ -35,8 +35,8 @@ func (p *prober) exhaust(ctx context.Context) error {
 	return errors.New("the refusals have stopped. The application may fail open: look in its log. Or each process counts alone. If the limit has only refilled, lengthen its window while you probe")
 }
 
-// checkRefill runs the trials without a disguise.
-func (p *prober) checkRefill(ctx context.Context) error {
+// runControlTrials runs the trials without a disguise.
+func (p *prober) runControlTrials(ctx context.Context) error {
 	served := 0
 	for range controlTrials {
 		if err := p.exhaust(ctx); err != nil {
@@ -86,7 +86,7 @@ func (p *prober) runTrials(ctx context.Context, d disguise, n int) (outcome, err
 
 func (p *prober) tryDisguises(ctx context.Context) error {
 	p.step = "disguises"
-	if err := p.checkRefill(ctx); err != nil {
+	if err := p.runControlTrials(ctx); err != nil {
 		return err
 	}
 	all, useless := 0, 0
@@ -185,7 +185,7 @@ func (p *prober) judgeCredential(ctx context.Context, d disguise) (Level, error)
 
 // reportServed reports a disguise that was served in all its trials, unless luck explains that.
 func (p *prober) reportServed(ctx context.Context, f family, d disguise, got response) error {
-	err := p.checkRefill(ctx) // the server may have slowed down since the first control
+	err := p.runControlTrials(ctx) // the server may have slowed down since the first control
 	level := Note
 	addsHeader := len(d.apply(0).header) > len(p.plain.header) // otherwise -H gives it
 	if err == nil && f.isCredential && addsHeader {

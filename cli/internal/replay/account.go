@@ -10,7 +10,7 @@ const maxAdmitted = 1 << 20
 
 // believesAccount reports whether the name in a line is an account. Servers log any name that a visitor tries, also if they
 // refuse the request before they have checked its password. So a refused name counts only after it has been let in.
-func (p *parser) believesAccount(r *record) bool {
+func (p *parser) believesAccount(r *rawEntry) bool {
 	switch {
 	case p.IgnoreAccounts:
 		return false
@@ -23,7 +23,7 @@ func (p *parser) believesAccount(r *record) bool {
 	case p.RefusedNames == "account", p.admitted[r.account], len(p.admitted) >= maxAdmitted:
 		return true
 	case r.status == http.StatusForbidden, r.status == http.StatusTooManyRequests, r.status == http.StatusServiceUnavailable:
-		r.nameInDoubt = p.RefusedNames == ""
+		r.hasAmbiguousAccount = p.RefusedNames == ""
 		return false
 	}
 	if p.admitted == nil {

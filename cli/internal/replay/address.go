@@ -18,7 +18,7 @@ const (
 )
 
 // chooseAddress decides between the logged address and X-Forwarded-For, as far as that does not depend on a policy.
-func (r *record) chooseAddress(f *Format) {
+func (r *rawEntry) chooseAddress(f *Format) {
 	r.setMissingHops(f.MissingHops)
 	switch {
 	case r.forwarded == "":
@@ -45,7 +45,7 @@ func (r *record) chooseAddress(f *Format) {
 	}
 }
 
-func (r *record) setMissingHops(given *int) {
+func (r *rawEntry) setMissingHops(given *int) {
 	switch {
 	case given != nil:
 		r.missingHops = int16(*given)

@@ -25,16 +25,16 @@ type missingFields struct {
 
 func (p *parser) missing(s *schema[[]*field]) *missingFields {
 	m := new(missingFields)
-	check := func(part, flag string, fields []*field) {
+	require := func(part, flag string, fields []*field) {
 		if first(fields) == "" {
 			if m.parts = append(m.parts, part); flag != "" {
 				m.named = append(m.named, fmt.Sprintf("%q", flag))
 			}
 		}
 	}
-	check("time", p.Time, s.time)
-	check("method", p.Method, s.method)
-	check("path", p.Path, s.path)
+	require("time", p.Time, s.time)
+	require("method", p.Method, s.method)
+	require("path", p.Path, s.path)
 	return m
 }
 

@@ -11,7 +11,7 @@ import (
 //	address ident user [time] "request" status bytes "referer" "agent" "forwarded for"
 //
 // It also reads Envoy's format, which has the same middle.
-func readCombined(p *parser, r *record, line string) error {
+func readCombined(p *parser, r *rawEntry, line string) error {
 	head, rest, ok := strings.Cut(line, `] "`)
 	bracket := strings.LastIndexByte(head, '[')
 	if !ok || bracket < 0 {
@@ -63,7 +63,7 @@ func cutRequest(text string) (request, rest string, ok bool) {
 
 // setPeerAndHeader reads "header peer ident user" if the position is first, and otherwise "peer header ident user".
 // The header may have any text, so the ident is the last dash. Some formats leave it out.
-func (r *record) setPeerAndHeader(text, position string) {
+func (r *rawEntry) setPeerAndHeader(text, position string) {
 	addresses, user, ok := strings.CutLast(text, " - ")
 	if !ok {
 		addresses, user = cutLastWord(text)
@@ -92,7 +92,7 @@ func isVirtualHost(word string) bool {
 }
 
 // setClient reads "address ident user".
-func (r *record) setClient(text string, trustsHeader bool) {
+func (r *rawEntry) setClient(text string, trustsHeader bool) {
 	address, user, ok := strings.Cut(text, " - ")
 	if !ok {
 		address, user, _ = strings.Cut(text, " ")
@@ -114,7 +114,7 @@ func (r *record) setClient(text string, trustsHeader bool) {
 }
 
 // cutHost returns the user without the fields that some formats put after it, and notes a virtual host.
-func (r *record) cutHost(user string) string {
+func (r *rawEntry) cutHost(user string) string {
 	space := strings.LastIndexByte(user, ' ')
 	if space < 0 {
 		return user
@@ -132,11 +132,11 @@ func (r *record) cutHost(user string) string {
 // pickAddress finds the client among several words, and notes a virtual host. A list or a quoted address is
 // X-Forwarded-For, and wins over the peer. A marked one waits for --forwarded-for. Apache's plain header looks like
 // the peer unless a visitor makes it a list, so such lines are in doubt.
-func (r *record) pickAddress(text string, trustsHeader bool) string {
+func (r *rawEntry) pickAddress(text string, trustsHeader bool) string {
 	var list, peer, last string
 	isPlainList := false
 	for word := range strings.FieldsSeq(strings.ReplaceAll(text, ", ", ",")) {
-		if header, ok := markedHeader(cutName(word)); ok {
+		if header, ok := labelledHeader(cutName(word)); ok {
 			r.forwarded = header
 			continue
 		}

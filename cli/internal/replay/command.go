@@ -121,7 +121,7 @@ func (c *Command) Execute(stdout, stderr io.Writer) (status int, err error) {
 	} else {
 		_, err = fmt.Fprint(stdout, report)
 	}
-	if err = cmp.Or(err, report.headerDoubt(), report.timeDoubt()); err != nil {
+	if err = cmp.Or(err, report.headerAmbiguity(), report.timeAmbiguity()); err != nil {
 		return console.ExitUsage, err
 	}
 	if tolerated == nil {
@@ -136,23 +136,23 @@ func (c *Command) verdict(r *Report, tolerated *big.Rat) (status int, err error)
 		return console.ExitUsage, fmt.Errorf("--max-refused: "+format, args...)
 	}
 	exceeds := func(refused, of int64) bool { return of > 0 && big.NewRat(100*refused, of).Cmp(tolerated) > 0 }
-	d := &r.doubts
+	a := &r.ambiguities
 	lines, untested := r.Skipped+r.Late+r.Requests, r.Skipped+r.Late+r.Undecided
 	switch {
-	case d.unit:
-		return unsure("%s", unitDoubt)
-	case exceeds(r.Refused-d.names, r.Decided()):
+	case a.unit:
+		return unsure("%s", ambiguousUnitWarning)
+	case exceeds(r.Refused-a.accounts, r.Decided()):
 		return console.ExitFailed, fmt.Errorf("%d of %d requests are refused, more than --max-refused %s",
 			r.Refused, r.Decided(), *c.MaxRefused)
-	case d.timeIsOpen:
-		return unsure("%v", errTimeDoubt)
-	case d.fewHops > 0 && exceeds(r.Refused+d.fewHops, r.Decided()+d.fewHops):
+	case a.timeIsOpen:
+		return unsure("%v", errAmbiguousTime)
+	case a.fewHops > 0 && exceeds(r.Refused+a.fewHops, r.Decided()+a.fewHops):
 		return unsure("%d of %d requests have too few addresses for client_ip.trusted_hops, so a node would reject them; %s",
-			d.fewHops, r.Requests, hopsRemedy)
+			a.fewHops, r.Requests, hopsRemedy)
 	case r.Counted == 0:
 		return unsure("no request counted in a bucket; see the warnings")
-	case exceeds(r.Refused+d.names, r.Decided()):
-		return unsure("%d of %d requests have a name that may be no account; %s", d.names, r.Requests, namesRemedy)
+	case exceeds(r.Refused+a.accounts, r.Decided()):
+		return unsure("%d of %d requests have a name that may be no account; %s", a.accounts, r.Requests, namesRemedy)
 	case 2*untested > lines:
 		return unsure("%d of %d lines were skipped, late or undecided; see the warnings", untested, lines)
 	}
@@ -213,7 +213,7 @@ func (c *Command) replay(stderr io.Writer) (*Report, error) {
 		defer fmt.Fprintf(stderr, "\r%60s\r", "")
 	}
 	report, err := Run(logs, opts)
-	if err == nil && c.ForwardedFor && report.doubts.withHeader == 0 && !report.doubts.twoAddresses {
+	if err == nil && c.ForwardedFor && report.ambiguities.withHeader == 0 && !report.ambiguities.twoAddresses {
 		return nil, errors.New("--forwarded-for: no line has X-Forwarded-For where weir looks for it; " +
 			"log it in quotes after the user agent, or leave out the flag, and name the header's field with --address-field")
 	}
@@ -272,7 +272,7 @@ func (c *Command) options(stderr io.Writer) (Options, error) {
 		},
 		Filter: Filter{Paths: c.Path, ExcludePaths: c.ExcludePath, Hosts: c.Host, ExcludeHosts: c.ExcludeHost},
 	}
-	errs = append(errs, c.checkMissingHops(opts.Policy), c.checkMissingHops(opts.Compare))
+	errs = append(errs, c.validateMissingHops(opts.Policy), c.validateMissingHops(opts.Compare))
 	opts.PolicyPath, opts.ComparePath = c.Policy, c.Compare
 	if c.Overrides == "-" && (len(c.Log) == 0 || slices.Contains(c.Log, "-")) {
 		errs = append(errs, errors.New("--overrides and the log cannot both be standard input"))
@@ -288,8 +288,8 @@ func (c *Command) options(stderr io.Writer) (Options, error) {
 	return opts, errors.Join(append(errs, paramsErr, costsErr, durationErr)...)
 }
 
-// checkMissingHops refuses to read the header if a node would trust none of its entries. p may be nil.
-func (c *Command) checkMissingHops(p *policy.Policy) error {
+// validateMissingHops refuses to read the header if a node would trust none of its entries. p may be nil.
+func (c *Command) validateMissingHops(p *policy.Policy) error {
 	readsHeader := c.ForwardedFor || c.AddressField != ""
 	if p == nil || c.MissingHops == nil || !readsHeader {
 		return nil

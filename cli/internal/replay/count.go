@@ -29,13 +29,13 @@ func byRequests(a, b row) int {
 	return cmp.Or(cmp.Compare(b.Requests, a.Requests), strings.Compare(a.Name, b.Name))
 }
 
-// frequent finds the most frequent names in bounded memory, by the algorithm of Misra and Gries. Up to
+// frequentNames finds the most frequent names in bounded memory, by the algorithm of Misra and Gries. Up to
 // maxNames names its counts are exact. Beyond, they lack at most one in maxNames of all additions.
-type frequent map[string]*frequency
+type frequentNames map[string]*frequency
 
 type frequency struct{ count, credit int64 }
 
-func (f frequent) add(name []byte) {
+func (f frequentNames) add(name []byte) {
 	name = name[:min(len(name), maxName)]
 	switch n := f[string(name)]; {
 	case n != nil:
@@ -51,7 +51,7 @@ func (f frequent) add(name []byte) {
 	}
 }
 
-func (f frequent) top() (rows []row) {
+func (f frequentNames) top() (rows []row) {
 	for name, n := range f {
 		rows = append(rows, row{name, n.count})
 	}

@@ -40,8 +40,8 @@ type decider struct {
 	now   func() time.Time // returns at
 }
 
-// planned is an entry under one policy.
-type planned struct {
+// plannedEntry is an entry under one policy.
+type plannedEntry struct {
 	*entry
 	plan   policy.Plan
 	err    error  // why no bucket can be asked
@@ -73,7 +73,7 @@ func newDecider(original *policy.Policy, path string, overrides *override.Index)
 }
 
 // plan prepares the decision about an entry. It reuses the memory of p.
-func (d *decider) plan(p *planned, e *entry) {
+func (d *decider) plan(p *plannedEntry, e *entry) {
 	d.asked, d.at = d.request(e), e.at
 	r := &d.asked
 	p.plan.Reset()
@@ -114,7 +114,7 @@ func (d *decider) request(e *entry) policy.Request {
 }
 
 // decide reports whether a bucket or a block refuses the entry.
-func (d *decider) decide(p *planned) (refused bool) {
+func (d *decider) decide(p *plannedEntry) (refused bool) {
 	if p.err != nil || p.isBlocked() {
 		return p.isBlocked()
 	}
@@ -130,10 +130,10 @@ func (d *decider) decide(p *planned) (refused bool) {
 	return false
 }
 
-func (p *planned) isBlocked() bool { return p.err == nil && p.plan.BlockedUntil != 0 }
+func (p *plannedEntry) isBlocked() bool { return p.err == nil && p.plan.BlockedUntil != 0 }
 
 // addr returns the caller's address for the report. It may be invalid.
-func (p *planned) addr() netip.Addr {
+func (p *plannedEntry) addr() netip.Addr {
 	addr, _ := clientip.Parse(p.ip)
 	return addr
 }

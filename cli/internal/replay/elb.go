@@ -10,7 +10,7 @@ import (
 //	type time balancer client:port target:port 3×seconds 2×status 2×bytes "request" "agent" … arrival "actions" …
 //
 // The Classic one has no type, and its time is the arrival. That time looks like a wrapper, which has cut it off.
-func readELB(p *parser, r *record, line string) error {
+func readELB(p *parser, r *rawEntry, line string) error {
 	stamp := string(p.outerStamp)
 	switch kind, rest, _ := strings.Cut(line, " "); kind {
 	case "http", "https", "h2", "grpcs", "ws", "wss":

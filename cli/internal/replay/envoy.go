@@ -16,7 +16,7 @@ var envoyStatus = regexp.MustCompile(`^\d+ [-A-Z,]+ [^"]`)
 //
 // Istio adds a lone quoted field before the addresses, and at the end: cluster local local peer ….
 // Envoy escapes nothing, so the fields after the agent are counted from the end.
-func readEnvoy(p *parser, r *record, text string) error {
+func readEnvoy(p *parser, r *rawEntry, text string) error {
 	before, after, ok := strings.Cut(text, `" "`)
 	if !ok {
 		return errCut

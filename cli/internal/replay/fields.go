@@ -113,7 +113,7 @@ func (p *parser) detect() (*schema[[]*field], error) {
 }
 
 // readFields fills a record from the extracted fields.
-func (p *parser) readFields(r *record) error {
+func (p *parser) readFields(r *rawEntry) error {
 	s, err := p.detect()
 	if err != nil {
 		return err
@@ -121,7 +121,7 @@ func (p *parser) readFields(r *record) error {
 	if logger := p.json.named["logger"].value; strings.HasPrefix(logger, "http.log.error") || strings.HasPrefix(logger, "http.handlers.") {
 		return errRepeated // Caddy also writes an access line for the request
 	}
-	if slices.ContainsFunc(s.sender, marksSubrequest) {
+	if slices.ContainsFunc(s.sender, indicatesSubrequest) {
 		return errRepeated
 	}
 	if p.isOutgoing(p.istioCallInJSON()) {
@@ -149,15 +149,15 @@ func (p *parser) readFields(r *record) error {
 	return p.readParamsAndCosts(&r.entry)
 }
 
-// marksSubrequest reports whether a field says that Cloudflare has sent the request for a visit, which has a line of its own.
-func marksSubrequest(f *field) bool {
+// indicatesSubrequest reports whether a field says that Cloudflare has sent the request for a visit, which has a line of its own.
+func indicatesSubrequest(f *field) bool {
 	if f.name == "ParentRayID" {
 		return strings.Trim(f.value, "0") != ""
 	}
 	return f.value == "true" || f.value == "earlyHintsCache" || strings.HasPrefix(f.value, "edgeWorker")
 }
 
-func (p *parser) readDuration(r *record, s *schema[[]*field]) error {
+func (p *parser) readDuration(r *rawEntry, s *schema[[]*field]) error {
 	r.mayBeEnd, r.isArrival = !s.arrival, s.arrival
 	text, unit := first(s.duration), s.unit
 	if unit == 0 {

@@ -80,8 +80,8 @@ func hostName(host string) string {
 	return strings.TrimSuffix(host, ".")
 }
 
-// check returns nil if the filter keeps the record.
-func (f *filter) check(r *record) error {
+// apply returns nil if the filter keeps the record.
+func (f *filter) apply(r *rawEntry) error {
 	path, _, _ := strings.Cut(r.target, "?")
 	f.sawHost = f.sawHost || r.host != ""
 	switch {

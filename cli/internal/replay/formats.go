@@ -11,7 +11,7 @@ import "time"
 
 // textFormats read lines that are not JSON. Each returns errFormat for a line of another format, and
 // leaves the record unchanged.
-var textFormats = []func(*parser, *record, string) error{readELB, readW3C, readCombined, readHAProxy}
+var textFormats = []func(*parser, *rawEntry, string) error{readELB, readW3C, readCombined, readHAProxy}
 
 // schema says which named fields have the parts of a request. Of several, the first with a value counts.
 type schema[Fields any] struct {

@@ -119,7 +119,7 @@ func choosePath(found []candidate) (best, other candidate) {
 
 // pathOf returns the path in a URL or a request line. It leaves out the query, which may hold a secret.
 func pathOf(value string) string {
-	r := record{entry: entry{target: value}}
+	r := rawEntry{entry: entry{target: value}}
 	if requestLine.MatchString(value) {
 		r.setRequest(value)
 	}

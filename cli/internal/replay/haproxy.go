@@ -9,7 +9,7 @@ import (
 // readHAProxy reads the formats of HAProxy's options httplog and httpslog:
 //
 //	client:port [arrival] frontend backend/server timers status … {request headers} {response headers} "request" …
-func readHAProxy(_ *parser, r *record, line string) error {
+func readHAProxy(_ *parser, r *rawEntry, line string) error {
 	head, request, quoted := strings.Cut(line, ` "`)
 	head, captures, _ := strings.Cut(head, " {")
 	bracket := strings.LastIndex(head, " [")

@@ -9,7 +9,7 @@ import (
 var errJSON = errors.New("not one whole JSON object")
 
 // readJSON reads an object that is a request, or that wraps one.
-func (p *parser) readJSON(r *record, line []byte, wrappers int) error {
+func (p *parser) readJSON(r *rawEntry, line []byte, wrappers int) error {
 	if !p.json.extract(line) {
 		return errJSON
 	}

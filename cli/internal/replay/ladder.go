@@ -16,14 +16,14 @@ import (
 type ladder struct {
 	bucket *policy.Bucket
 	rules  []leaky.Rule // with the limits 1, 2, 3, 5, 10, 20 …
-	keys   hashMap[packed]
+	keys   hashMap[packedDemand]
 	words  map[uint64][]leaky.Word // of the keys that have any
 	swept  int                     // length of words after the latest sweep
 	spans  *shard.Table            // counts instead of words, if the bucket is fixed or rolling
 }
 
-// packed is a demand without its words.
-type packed struct {
+// packedDemand is a demand without its words.
+type packedDemand struct {
 	at    int64
 	units int64 // and the rung in the low byte
 }
@@ -65,8 +65,8 @@ func (l *ladder) add(fingerprint uint64, cost, now int64) {
 		l.addToSpan(fingerprint, cost, now)
 		return
 	}
-	slot, words := l.keys.at(fingerprint), l.words[fingerprint]
-	d := slot.unpack(words)
+	stored, words := l.keys.at(fingerprint), l.words[fingerprint]
+	d := stored.unpack(words)
 	if period := l.bucket.Period; period.IsZero() {
 		d.advance(l.rules[d.rung:], now)
 	} else if now >= d.at {
@@ -76,7 +76,7 @@ func (l *ladder) add(fingerprint uint64, cost, now int64) {
 	for d.rung < len(l.rules) && !l.rules[d.rung].Peek(d.word(0), now, d.units).Allowed {
 		d.rung, d.words = d.rung+1, slices.Delete(d.words, 0, min(1, len(d.words)))
 	}
-	*slot = d.pack()
+	*stored = d.pack()
 	if len(d.words) != len(words) || cap(d.words) != cap(words) { // or they have changed in place
 		l.words[fingerprint] = d.words
 	}
@@ -93,12 +93,12 @@ func (l *ladder) addToSpan(fingerprint uint64, cost, now int64) {
 	if !result.Allowed {
 		used += cost
 	}
-	slot := l.keys.at(fingerprint)
-	d := slot.unpack(nil)
+	stored := l.keys.at(fingerprint)
+	d := stored.unpack(nil)
 	for d.rung < len(l.rules) && l.rules[d.rung].Limit() < used {
 		d.rung++
 	}
-	*slot = d.pack()
+	*stored = d.pack()
 }
 
 // size returns the ladder's memory in keys. Beyond the first few, a key with words counts as five, and a word
@@ -110,20 +110,20 @@ func (l *ladder) size() int {
 	return l.keys.len + 4*max(len(l.words)-minSweep, 0)
 }
 
-func (d *demand) pack() packed { return packed{d.at, d.units<<8 | int64(d.rung)} }
+func (d *demand) pack() packedDemand { return packedDemand{d.at, d.units<<8 | int64(d.rung)} }
 
-func (p packed) unpack(words []leaky.Word) demand {
+func (p packedDemand) unpack(words []leaky.Word) demand {
 	return demand{rung: int(p.units & 0xff), at: p.at, units: p.units >> 8, words: words}
 }
 
 // sweep drops the words of keys whose buckets are empty again.
 func (l *ladder) sweep(now int64) {
 	for fingerprint, words := range l.words {
-		slot := l.keys.at(fingerprint)
-		if d := slot.unpack(words); len(words) == 0 {
+		stored := l.keys.at(fingerprint)
+		if d := stored.unpack(words); len(words) == 0 {
 			delete(l.words, fingerprint)
 		} else if word, _ := l.rules[d.rung].Take(words[0], d.at, d.units); leaky.Expired(word, now) {
-			*slot = (&demand{rung: d.rung}).pack()
+			*stored = (&demand{rung: d.rung}).pack()
 			delete(l.words, fingerprint)
 		}
 	}

@@ -139,7 +139,7 @@ func TestFilterChoosesByPathAndHost(t *testing.T) {
 		"a.example.org/apis": false, "a.example.org/api/x.CSS?v=1": false, "cdn.example.org/api": false, "example.org/api": false, "a.example.org.test/api": false,
 	} {
 		slash := strings.IndexByte(url, '/')
-		same(t, fmt.Sprint(url, f.check(&record{host: url[:slash], entry: entry{target: url[slash:]}}) == nil), fmt.Sprint(url, want))
+		same(t, fmt.Sprint(url, f.apply(&rawEntry{host: url[:slash], entry: entry{target: url[slash:]}}) == nil), fmt.Sprint(url, want))
 	}
 }
 

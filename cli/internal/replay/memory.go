@@ -17,8 +17,8 @@ import (
 // manyKeys is the number of keys from which their tables dominate the heap.
 const manyKeys = 250_000
 
-// checkMemory stops the replay at [Options].MaxKeys.
-func (r *run) checkMemory() {
+// boundMemory stops the replay at [Options].MaxKeys.
+func (r *run) boundMemory() {
 	keys := max(r.keys, r.callers.len)
 	if keys >= manyKeys && r.gcPercent == nil {
 		// The tables have no pointers, so frequent collections are cheap. Rare ones would double the memory.
@@ -40,13 +40,13 @@ func (r *run) tooManyKeys() error {
 		english.Number(int64(r.MaxKeys)), english.Plural(r.report.Requests, "request"), r.report.To.Format(time.DateTime))
 }
 
-// stoppable is a log that fails once the replay has stopped, so that nobody waits for the rest of it.
-type stoppable struct {
+// stoppableReader is a log that fails once the replay has stopped, so that nobody waits for the rest of it.
+type stoppableReader struct {
 	io.Reader
 	stopped *atomic.Bool
 }
 
-func (s stoppable) Read(p []byte) (int, error) {
+func (s stoppableReader) Read(p []byte) (int, error) {
 	if s.stopped.Load() {
 		return 0, errors.New("the replay has stopped")
 	}

@@ -57,7 +57,7 @@ func TestKeyTakesLessThan100Bytes(t *testing.T) {
 	r, _ := newRun(oneBucket(t, "limit: 1, window: 1d"))
 	before := heap()
 	s, _ := newSource(Log{"crowd", new(crowd)}, r.parser)
-	var p planned
+	var p plannedEntry
 	for range callers {
 		e, _ := s.next()
 		r.current.plan(&p, e)

@@ -13,7 +13,7 @@ const maxQueued = 64 << 20
 // merge calls emit with the entries of all sources in the order of their times. An entry waits until every
 // source is past it by more than span. merge counts and drops entries that come too late for their place:
 // at any later time they would form bursts that never happened.
-func merge(sources []*source, span time.Duration, emit func(*entry)) (late int64, err error) {
+func merge(sources []*source, reorder time.Duration, emit func(*entry)) (late int64, err error) {
 	var q queue
 	var now, serial int64
 	for open := slices.Clone(sources); len(open) > 0; { // sorted by position
@@ -31,7 +31,7 @@ func merge(sources []*source, span time.Duration, emit func(*entry)) (late int64
 		for i := 1; i < len(open) && open[i].position < open[i-1].position; i++ {
 			open[i], open[i-1] = open[i-1], open[i]
 		}
-		for q.size > 0 && (len(open) == 0 || q.size > maxQueued || open[0].position-q.first().at > int64(span)) {
+		for q.size > 0 && (len(open) == 0 || q.size > maxQueued || open[0].position-q.first().at > int64(reorder)) {
 			e := q.pop()
 			now = e.at
 			emit(e)

@@ -80,7 +80,7 @@ routes:
 	s, _ := newSource(logs(log)[0], r.parser)
 	_, err := merge([]*source{s}, opts.Reorder, func(e *entry) {
 		i, before := r.report.Requests, r.report.Timeline.column(e.at).Refused
-		var p planned
+		var p plannedEntry
 		r.current.plan(&p, e)
 		if r.add(&p, nil); r.report.Timeline.column(e.at).Refused > before != refused[i] {
 			t.Fatalf("request %d, %s: the node refuses: %t", i, show(e, nil), refused[i])

@@ -17,7 +17,7 @@ type lineOrder struct {
 	slow                  int64 // lines whose request is long enough for the assumption to matter
 }
 
-func (o *lineOrder) add(r *record) {
+func (o *lineOrder) add(r *rawEntry) {
 	sum := r.at + int64(r.took)
 	if o.latestTime-r.at >= int64(orderSlack) {
 		o.timesBack++

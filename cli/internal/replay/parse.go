@@ -33,8 +33,8 @@ type entry struct {
 	needsHop    bool  // address is from a header to which Caddy or Traefik append their peer for forward auth
 }
 
-// record is what a format finds in a line. The parser turns it into an entry.
-type record struct {
+// rawEntry is what a format finds in a line. The parser turns it into an entry.
+type rawEntry struct {
 	entry
 	stamp     string
 	took      time.Duration // as logged
@@ -47,12 +47,12 @@ type record struct {
 	verified  bool   // the format has an account only after a right password
 	copies    int64  // requests that the line stands for
 
-	hasTwoAddresses bool // the line begins with two, and does not show which of them is the client
-	nameInDoubt     bool // the line has a name that may be an account, but does not count as one
-	mayBeArrival    bool // the line looks like Apache's, whose time is the arrival; --logged-time settles that
-	unitAssumed     bool // neither the line nor the user has given the unit of took
-	unitUnknown     bool // the line has a duration that nobody can subtract
-	mayBeSubrequest bool // the line is from Cloudflare, and does not say who has sent the request
+	hasTwoAddresses     bool // the line begins with two, and does not show which of them is the client
+	hasAmbiguousAccount bool // the line has a name that may be an account, but does not count as one
+	mayBeArrival        bool // the line looks like Apache's, whose time is the arrival; --logged-time settles that
+	unitAssumed         bool // neither the line nor the user has given the unit of took
+	unitUnknown         bool // the line has a duration that nobody can subtract
+	mayBeSubrequest     bool // the line is from Cloudflare, and does not say who has sent the request
 }
 
 var (
@@ -76,7 +76,7 @@ type parser struct {
 	json    *extractor
 	schemas []schema[[]*field]
 	filter  *filter // may be nil
-	record  record
+	raw     rawEntry
 
 	stamp string // the latest timestamp, which the next line often repeats
 	at    int64  // its value
@@ -98,8 +98,8 @@ func newParser(f Format) *parser {
 
 // parse reads a line.
 func (p *parser) parse(line []byte) (*entry, error) {
-	r := &p.record
-	*r, p.outerStamp = record{copies: 1}, nil
+	r := &p.raw
+	*r, p.outerStamp = rawEntry{copies: 1}, nil
 	if err := p.read(r, line, maxWrappers); err != nil {
 		return nil, err
 	}
@@ -120,7 +120,7 @@ func (p *parser) parse(line []byte) (*entry, error) {
 		r.account = ""
 	}
 	if p.filter != nil {
-		if err := p.filter.check(r); err != nil {
+		if err := p.filter.apply(r); err != nil {
 			return nil, err
 		}
 	}
@@ -131,7 +131,7 @@ func (p *parser) parse(line []byte) (*entry, error) {
 }
 
 // read removes at most so many wrappers from a line, and passes the rest to its format.
-func (p *parser) read(r *record, line []byte, wrappers int) error {
+func (p *parser) read(r *rawEntry, line []byte, wrappers int) error {
 	line = bytes.TrimLeft(line, " \t") // a part of a line may end with a space
 	trimmed := bytes.TrimSpace(line)
 	switch {
@@ -171,7 +171,7 @@ func notInMethod(c rune) bool {
 }
 
 // setRequest reads a request line, such as GET /a HTTP/1.1.
-func (r *record) setRequest(request string) {
+func (r *rawEntry) setRequest(request string) {
 	r.method, r.target, _ = strings.Cut(request, " ")
 	if i := strings.LastIndexByte(r.target, ' '); i >= 0 {
 		r.target = strings.TrimSpace(r.target[:i]) // without the protocol
@@ -179,7 +179,7 @@ func (r *record) setRequest(request string) {
 }
 
 // setStatus reads the status with which text begins, if any.
-func (r *record) setStatus(text string) {
+func (r *rawEntry) setStatus(text string) {
 	if len(text) < 3 || len(text) > 3 && text[3] != ' ' {
 		return
 	}
@@ -189,7 +189,7 @@ func (r *record) setStatus(text string) {
 }
 
 // splitURL takes the scheme and the host out of a target that is an absolute URL.
-func (r *record) splitURL() {
+func (r *rawEntry) splitURL() {
 	if _, rest, ok := strings.Cut(r.target, "://"); ok {
 		rest, _, _ = strings.Cut(rest, "?")
 		host, path, _ := strings.Cut(rest, "/")

@@ -29,7 +29,7 @@ func flagsOf(buckets []*policy.Bucket) (flags []string) {
 }
 
 // countPlan adds a check to the ladder of the plan that overrides give its request.
-func (r *run) countPlan(c *bucketCounts, e *planned, key uint64, cost int64) {
+func (r *run) countPlan(c *bucketCounts, e *plannedEntry, key uint64, cost int64) {
 	if r.Overrides == nil || len(r.flags) == 0 {
 		return
 	}
@@ -49,7 +49,7 @@ func (r *run) countPlan(c *bucketCounts, e *planned, key uint64, cost int64) {
 }
 
 // planOf returns the flags of the latest override that gives one of the subjects a plan.
-func (r *run) planOf(e *planned, subjects []string) (flags []string) {
+func (r *run) planOf(e *plannedEntry, subjects []string) (flags []string) {
 	var latest *override.Terms
 	var setAt int64
 	for _, param := range subjects {

@@ -22,7 +22,7 @@ type proxySigns struct {
 	varied   bool     // there are accounts, public addresses or many private ones
 }
 
-func (s *proxySigns) add(e *planned, hops int) {
+func (s *proxySigns) add(e *plannedEntry, hops int) {
 	if e.proxied && !e.usesRelayed(hops) {
 		s.proxied++
 	}

@@ -32,7 +32,7 @@ func isRefunded(b *policy.Bucket, status int) bool {
 }
 
 // noteRefunds notes the refunds of the request that has just been allowed.
-func (d *decider) noteRefunds(p *planned) {
+func (d *decider) noteRefunds(p *plannedEntry) {
 	for i, b := range p.plan.Buckets {
 		if b.RefundOn == nil {
 			continue

@@ -26,7 +26,7 @@ func isRepetition(line []byte) bool {
 }
 
 // readRepetition reads a line that stands for several.
-func (p *parser) readRepetition(r *record, line []byte, wrappers int) error {
+func (p *parser) readRepetition(r *rawEntry, line []byte, wrappers int) error {
 	match := repetition.FindSubmatch(line)
 	if match == nil {
 		return errFormat

@@ -42,7 +42,7 @@ func Run(logs []Log, opts Options) (*Report, error) {
 		return nil, err
 	}
 	for _, log := range logs {
-		s, err := newSource(Log{log.Name, stoppable{log, &r.stopped}}, r.parser)
+		s, err := newSource(Log{log.Name, stoppableReader{log, &r.stopped}}, r.parser)
 		if err != nil {
 			return nil, err
 		}
@@ -75,7 +75,7 @@ type run struct {
 	keys                                int // of all buckets
 	refused, newlyRefused, newlyAllowed tally
 	proxies                             proxySigns
-	unrouted, undecided                 frequent
+	unrouted, undecided                 frequentNames
 	matched                             map[string]bool   // by the name of a route
 	firstUndecided                      map[string]string // file and line, by cause
 	refusedAtEnd                        bool              // a refused entry may have the time of its end
@@ -113,7 +113,7 @@ func newRun(opts Options) (r *run, err error) {
 		matched: make(map[string]bool),
 		Options: opts, parser: newParser(opts.Format),
 		buckets:  make([]*bucketCounts, len(opts.Policy.Buckets)+1),
-		unrouted: frequent{}, undecided: frequent{}, firstUndecided: make(map[string]string),
+		unrouted: frequentNames{}, undecided: frequentNames{}, firstUndecided: make(map[string]string),
 	}
 	if r.parser.filter, err = opts.Filter.compile(); err != nil {
 		return nil, err
@@ -125,7 +125,7 @@ func newRun(opts Options) (r *run, err error) {
 }
 
 // add decides and counts an entry. old is the same entry under the older policy, if there is one.
-func (r *run) add(e, old *planned) {
+func (r *run) add(e, old *plannedEntry) {
 	refused := r.current.decide(e)
 	if e.caller != 0 {
 		r.callers.at(e.caller)
@@ -154,7 +154,7 @@ func (r *run) add(e, old *planned) {
 	}
 }
 
-func (r *run) countRequest(e *planned) {
+func (r *run) countRequest(e *plannedEntry) {
 	report := &r.report
 	if report.To = time.Unix(0, e.at).UTC(); report.Requests == 0 {
 		report.From = report.To
@@ -163,17 +163,17 @@ func (r *run) countRequest(e *planned) {
 	report.Timeline.column(e.at).Requests++
 	r.proxies.add(e, r.Policy.ClientIP.TrustedHops)
 	if e.hasTwoReadings(r.Policy.ClientIP.TrustedHops) || r.Compare != nil && e.hasTwoReadings(r.Compare.ClientIP.TrustedHops) {
-		report.doubts.addTwoReadings(e.entry)
+		report.ambiguities.addTwoReadings(e.entry)
 	}
 	if r.Progress != nil && report.Requests%progressEvery == 0 {
 		r.Progress(report.Requests, report.To)
 	}
 }
 
-func (r *run) countUndecided(e *planned) {
+func (r *run) countUndecided(e *plannedEntry) {
 	r.report.Undecided++
 	if e.err == errFewHops {
-		r.report.doubts.fewHops++
+		r.report.ambiguities.fewHops++
 	}
 	cause := []byte(e.err.Error())
 	r.undecided.add(cause)
@@ -182,7 +182,7 @@ func (r *run) countUndecided(e *planned) {
 	}
 }
 
-func (r *run) countChecks(e *planned, refused bool) {
+func (r *run) countChecks(e *plannedEntry, refused bool) {
 	plan := &e.plan
 	if refused || slices.ContainsFunc(plan.Checks, func(c leaky.Check) bool { return c.Cost > 0 }) {
 		r.report.Counted++
@@ -220,7 +220,7 @@ func (r *run) countChecks(e *planned, refused bool) {
 }
 
 // countRoute counts a path without a route, and the buckets of a route that the plan has left out.
-func (r *run) countRoute(e *planned) {
+func (r *run) countRoute(e *plannedEntry) {
 	plan := &e.plan
 	route, ok := r.current.policy.Route(plan.Route)
 	if !ok || route.Name == policy.AnyRoute {
@@ -240,24 +240,24 @@ func (r *run) countRoute(e *planned) {
 		}
 	}
 	if lacksKey && e.fewHops {
-		r.report.doubts.fewHops++
+		r.report.ambiguities.fewHops++
 	}
 }
 
 // skips reports whether the bucket is not meant for this caller.
-func (p *planned) skips(b *policy.Bucket) bool {
+func (p *plannedEntry) skips(b *policy.Bucket) bool {
 	if p.account != "" && slices.Contains(b.Key, policy.KeyAnonymous) {
 		return true
 	}
 	return p.isIn(b.Exempt)
 }
 
-func (p *planned) isIn(networks []netip.Prefix) bool {
+func (p *plannedEntry) isIn(networks []netip.Prefix) bool {
 	return slices.ContainsFunc(networks, func(n netip.Prefix) bool { return n.Contains(p.addr()) })
 }
 
 // isExempt reports whether the policy, rather than the log, is the reason for a plan without checks.
-func (r *run) isExempt(e *planned) bool {
+func (r *run) isExempt(e *plannedEntry) bool {
 	return limitsAreOff(r.Policy) || e.isIn(r.Policy.ExemptNetworks)
 }
 
@@ -271,11 +271,11 @@ func (r *run) bucket(b *policy.Bucket) *bucketCounts {
 }
 
 // count adds a request to a tally.
-func (r *run) count(t *tally, e *planned) {
+func (r *run) count(t *tally, e *plannedEntry) {
 	t.add(e.caller, func() string { return r.callerName(e) })
 }
 
-func (r *run) callerName(e *planned) string {
+func (r *run) callerName(e *plannedEntry) string {
 	switch account, addr := e.account, e.addr(); {
 	case account != "":
 		return "account " + account

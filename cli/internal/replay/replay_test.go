@@ -177,7 +177,7 @@ func TestSuggestionsCountKeys(t *testing.T) {
 }
 
 func TestFrequentKeepsBusyNamesInBoundedMemory(t *testing.T) {
-	f := frequent{}
+	f := frequentNames{}
 	for i := range 3 * maxNames {
 		if f.add(fmt.Append(nil, i)); i%100 == 0 {
 			f.add([]byte("busy"))

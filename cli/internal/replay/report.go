@@ -36,7 +36,7 @@ type Report struct {
 	Warnings     []string       `json:"warnings"`
 	Problems     []problem      `json:"skipped_lines"` // the first few
 
-	doubts doubts // of all logs
+	ambiguities ambiguities // of all logs
 }
 
 // Decided returns the number of requests that were allowed or refused.
@@ -90,7 +90,7 @@ func (r *run) finish() *Report {
 	var resolution time.Duration
 	for _, s := range r.sources {
 		resolution = max(resolution, s.resolution)
-		report.doubts.include(&s.doubts)
+		report.ambiguities.include(&s.ambiguities)
 		report.Skipped += s.skipped
 		report.Filtered += s.filtered
 		report.Repeated += s.repeated
@@ -159,8 +159,8 @@ func (r *run) warnOfInput() {
 	report := &r.report
 	r.warnIf(limitsAreOff(r.Policy), "test_mode or disable_rate_limits turns all buckets off")
 	r.warnIf(report.Counted == 0, "no request counts in any bucket")
-	r.warnOfDoubts()
-	r.warnIf(report.Late > 0 && !report.doubts.unit, "left out %s too far out of order; raise --reorder above the longest request, "+
+	r.warnOfAmbiguities()
+	r.warnIf(report.Late > 0 && !report.ambiguities.unit, "left out %s too far out of order; raise --reorder above the longest request, "+
 		"sort oldest first, or pass concatenated logs as separate files", english.Plural(report.Late, "line"))
 	for _, cause := range r.undecided.top() {
 		r.warn("%s not decided: %s%s", english.Plural(cause.Requests, "request"), cause.Name, r.firstUndecided[cause.Name])
@@ -168,7 +168,7 @@ func (r *run) warnOfInput() {
 	if warning := r.proxies.warning(report.Requests); warning != "" {
 		r.warn("%s", warning)
 	}
-	r.warnIf(r.refusedAtEnd && !report.doubts.noUnit, "the log has no durations: if it records when requests end, "+
+	r.warnIf(r.refusedAtEnd && !report.ambiguities.noUnit, "the log has no durations: if it records when requests end, "+
 		"as nginx does, they look like a burst after a stall; log $request_time, or see --duration-field")
 	if f := r.parser.filter; f != nil {
 		r.warnIf(f.excludeHosts != nil && !f.sawHost, "no line has a host, so --exclude-host has no effect; see --host-field")
@@ -184,7 +184,7 @@ func (r *run) warnOfInput() {
 
 // warnOfBucket names what the log cannot tell about a bucket.
 func (r *run) warnOfBucket(c *bucketCounts, resolution time.Duration) {
-	b, name, span := c.bucket, printable(c.bucket.Name), r.report.To.Sub(r.report.From)
+	b, name, logLength := c.bucket, printable(c.bucket.Name), r.report.To.Sub(r.report.From)
 	if b.Rule.Traits().Tickets {
 		r.warn("%s: the log does not show concurrent requests, so its slots are always free", name)
 		return
@@ -199,6 +199,6 @@ func (r *run) warnOfBucket(c *bucketCounts, resolution time.Duration) {
 		r.warnIf(len(b.Flags) > 0 && r.overridden == 0, "%s: the log has no plans, so all callers have the ordinary limit", name)
 		r.warnIf(len(b.Flags) > 0 && r.overridden > 0, "%s: the log has no plans, so callers without an override have the ordinary limit", name)
 		r.warnIf(b.Period.IsZero() && b.Window() <= resolution, "%s: timestamps with a resolution of %s are too coarse for its window of %s", name, resolution, b.Window())
-		r.warnIf(span < b.Window()/10*9, "%s: the log is shorter than its window or period, so real usage may be higher", name)
+		r.warnIf(logLength < b.Window()/10*9, "%s: the log is shorter than its window or period, so real usage may be higher", name)
 	}
 }

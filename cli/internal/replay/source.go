@@ -55,19 +55,19 @@ type source struct {
 	latest   int64 // time of the latest entry
 	position int64 // the earlier time of the latest two, so that one wrong date does not move it
 
-	again  entry // of a line that stands for several requests
-	copies int64 // of it that are still to come
-	doubts doubts
+	again       entry // of a line that stands for several requests
+	copies      int64 // of it that are still to come
+	ambiguities ambiguities
 }
 
-// impatient is a log that fails if too much of it comes before the first request.
-type impatient struct {
+// preambleLimiter is a log that fails if too much of it comes before the first request.
+type preambleLimiter struct {
 	io.Reader
 	source *source
 	read   int64
 }
 
-func (r *impatient) Read(p []byte) (int, error) {
+func (r *preambleLimiter) Read(p []byte) (int, error) {
 	if r.read > maxBytesBefore && !r.source.hasRequests() {
 		return 0, errNoStart
 	}
@@ -80,13 +80,13 @@ func (s *source) hasRequests() bool { return s.entries+s.filtered > 0 }
 
 func newSource(log Log, p *parser) (*source, error) {
 	s := &source{name: printable(log.Name), parser: new(*p), resolution: time.Second}
-	r := bufio.NewReaderSize(&impatient{Reader: log, source: s}, maxLine)
+	r := bufio.NewReaderSize(&preambleLimiter{Reader: log, source: s}, maxLine)
 	if startsWith(r, "\x1f\x8b") {
 		plain, err := gzip.NewReader(r)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", printable(log.Name), err)
 		}
-		r = bufio.NewReaderSize(&impatient{Reader: plain, source: s}, maxLine)
+		r = bufio.NewReaderSize(&preambleLimiter{Reader: plain, source: s}, maxLine)
 	}
 	if startsWith(r, "\xff\xfe") || startsWith(r, "\xfe\xff") { // as PowerShell redirects output
 		r = bufio.NewReaderSize(unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewDecoder().Reader(r), maxLine)
@@ -135,12 +135,12 @@ func (s *source) next() (*entry, error) {
 // parse returns the entry of a line, or counts why it has none.
 func (s *source) parse(line []byte) *entry {
 	e, err := s.parser.parse(line)
-	r := &s.parser.record
+	r := &s.parser.raw
 	switch {
 	case err == nil:
 		e.source, e.line = s, s.line
 		s.advance(e.at)
-		s.doubts.add(r)
+		s.ambiguities.add(r)
 		if s.copies = r.copies - 1; s.copies > 0 {
 			s.again = *e
 		}

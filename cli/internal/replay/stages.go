@@ -9,7 +9,7 @@ const (
 // batch is entries on their way through the stages, which use its memory again.
 type batch struct {
 	entries      []*entry
-	current, old [batchSize]planned
+	current, old [batchSize]plannedEntry
 }
 
 // stages parses, plans and decides all entries, in a goroutine for each of these stages.
@@ -44,7 +44,7 @@ func (r *run) stages() (err error) {
 	for b := range ready {
 		for i := 0; i < len(b.entries) && !r.stopped.Load(); i++ {
 			r.add(&b.current[i], &b.old[i])
-			r.checkMemory()
+			r.boundMemory()
 		}
 		b.entries = b.entries[:0]
 		empty <- b

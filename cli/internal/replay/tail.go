@@ -7,7 +7,7 @@ import (
 )
 
 // setTail reads the fields after the user agent in the combined format. unit is that of --duration-unit, or 0.
-func (r *record) setTail(tail string, unit time.Duration) {
+func (r *rawEntry) setTail(tail string, unit time.Duration) {
 	if isTraefiks(tail) { // it logs the arrival, and X-Forwarded-For in place of the peer
 		r.mayBeEnd, r.isArrival = false, true
 		r.setDuration(tail[strings.LastIndexByte(tail, ' ')+1:], 0)
@@ -17,7 +17,7 @@ func (r *record) setTail(tail string, unit time.Duration) {
 		return
 	}
 	if r.forwarded == "" {
-		r.forwarded = unmarkedHeader(tail)
+		r.forwarded = unlabelledHeader(tail)
 	}
 	first, _ := quotedField(tail, 0)
 	isQuoted := r.forwarded != "" && r.forwarded == first // where the manual puts the header, so no later field replaces it
@@ -25,7 +25,7 @@ func (r *record) setTail(tail string, unit time.Duration) {
 		var word string
 		word, tail = cutWord(tail)
 		name, value := cutName(word)
-		if header, ok := markedHeader(name, value); ok {
+		if header, ok := labelledHeader(name, value); ok {
 			if !isQuoted {
 				r.forwarded = header
 			}
@@ -48,7 +48,7 @@ func isTraefiks(tail string) bool {
 }
 
 // setTailDuration reads a word that may be a duration. Its unit may be the first word of the rest, as in morgan's 154.507 ms.
-func (r *record) setTailDuration(word, rest string, unit time.Duration) {
+func (r *rawEntry) setTailDuration(word, rest string, unit time.Duration) {
 	if word == "" || !isDigit(word[0]) {
 		return
 	}
@@ -83,8 +83,8 @@ func cutWord(text string) (word, rest string) {
 	return text, ""
 }
 
-// unmarkedHeader returns X-Forwarded-For if it is the first quoted field, or the last field.
-func unmarkedHeader(tail string) string {
+// unlabelledHeader returns X-Forwarded-For if it is the first quoted field, or the last field.
+func unlabelledHeader(tail string) string {
 	first, _ := quotedField(tail, 0)
 	if first == "-" || isAddressList(first) {
 		return present(first)
@@ -100,9 +100,9 @@ func unmarkedHeader(tail string) string {
 	return ""
 }
 
-// markedHeader returns X-Forwarded-For if a word has it under its name, as in xff=192.0.2.1, or in parentheses.
+// labelledHeader returns X-Forwarded-For if a word has it under its name, as in xff=192.0.2.1, or in parentheses.
 // The header is empty if the request had none.
-func markedHeader(name, value string) (header string, ok bool) {
+func labelledHeader(name, value string) (header string, ok bool) {
 	switch {
 	case name != "":
 		return present(value), isHeaderName(name) && (value == "-" || isAddressList(value))

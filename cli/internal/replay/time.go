@@ -11,7 +11,7 @@ import (
 const maxDuration = 30 * 24 * time.Hour
 
 // arrival returns the Unix nanoseconds at which a request arrived, as far as its line tells.
-func (p *parser) arrival(r *record) (int64, error) {
+func (p *parser) arrival(r *rawEntry) (int64, error) {
 	r.applyLoggedTime(p.LoggedTime)
 	at, err := p.instant(r.stamp)
 	if err != nil || r.took == 0 {
@@ -28,7 +28,7 @@ func (p *parser) arrival(r *record) (int64, error) {
 }
 
 // applyLoggedTime decides whether the time of a line is the arrival. given is the value of --logged-time.
-func (r *record) applyLoggedTime(given string) {
+func (r *rawEntry) applyLoggedTime(given string) {
 	if given != "" {
 		r.mayBeArrival = false
 	}
@@ -44,7 +44,7 @@ func inWholeSeconds(stamp string) bool {
 }
 
 // setDuration reports whether text is a duration.
-func (r *record) setDuration(text string, unit time.Duration) bool {
+func (r *rawEntry) setDuration(text string, unit time.Duration) bool {
 	d, ok := parseDuration(text, unit)
 	if ok {
 		r.took = d

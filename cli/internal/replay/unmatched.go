@@ -3,7 +3,7 @@ package replay
 import "strings"
 
 // noteRoutes notes the routes that an entry matches, even if it cannot be decided.
-func (r *run) noteRoutes(e *planned) {
+func (r *run) noteRoutes(e *plannedEntry) {
 	r.matched[e.plan.Route] = true
 	path, _, _ := strings.Cut(e.target, "?")
 	mayHaveOtherReadings := strings.ContainsAny(path, `.%;\`) || strings.Contains(path, "//")

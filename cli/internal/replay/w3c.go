@@ -10,7 +10,7 @@ import (
 var directive = regexp.MustCompile(`^#(Version|Fields|Software|Start-Date|End-Date|Date|Remark):`)
 
 // readW3C reads the W3C's extended log format, in which a line that begins with #Fields names the columns.
-func readW3C(p *parser, r *record, line string) error {
+func readW3C(p *parser, r *rawEntry, line string) error {
 	if line[0] == '#' && directive.MatchString(line) {
 		if columns, ok := strings.CutPrefix(line, "#Fields:"); ok {
 			p.columns = strings.Fields(columns)

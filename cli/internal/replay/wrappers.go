@@ -86,7 +86,7 @@ func cutCRI(line []byte) (part []byte, last, ok bool) {
 }
 
 // readPart collects the parts of a line, and reads it after the last one.
-func (p *parser) readPart(r *record, part []byte, last bool, wrappers int) error {
+func (p *parser) readPart(r *rawEntry, part []byte, last bool, wrappers int) error {
 	if last && len(p.parts) == 0 {
 		return p.read(r, part, wrappers)
 	}
@@ -128,7 +128,7 @@ func (p *parser) bindEnvelopes() {
 
 // readEnvelope reads the line inside the extracted object. The same fields also hold other things, such as
 // a message for people or the offset in a file, so it takes the first with a request.
-func (p *parser) readEnvelope(r *record, wrappers int) error {
+func (p *parser) readEnvelope(r *rawEntry, wrappers int) error {
 	log := p.json.named["log"]
 	if isText := log.value != "" && !log.isObject; isText && p.json.named["stream"].value != "" { // Docker
 		last := len(log.value) < dockerPart || strings.HasSuffix(log.value, "\n")

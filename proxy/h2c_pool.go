@@ -9,33 +9,33 @@ import (
 )
 
 const (
-	maxLanes = 128 // bounds the memory of the connections to the application
+	h2cPoolSize = 128 // bounds the memory of the connections to the application
 
 	// spareIdle is how long a busy lane keeps a connection that it does not use. It must be long: at this interval, net/http
 	// also makes a call wait for a needless dial, because it takes even a busy connection of HTTP/2 for idle.
 	spareIdle = time.Minute
 )
 
-// lanes keeps visitors apart on their way to an application of h2c. The calls on a connection of HTTP/2 share its
+// h2cPool keeps visitors apart on their way to an application of h2c. The calls on a connection of HTTP/2 share its
 // windows, and whatever else the application allows a connection. So one slow call can stall all others on it.
 //
 // While a visitor's connection has calls under way, they take one lane: an empty one, or else the emptiest. Until all
 // lanes are in use, the application sees together only those calls that it would see together without the proxy.
 // After that, a slow call can stall the other visitors of its lane.
-type lanes struct {
+type h2cPool struct {
 	mu  sync.Mutex
-	all [maxLanes]lane
+	all [h2cPoolSize]h2cTransport
 }
 
-// A lane is a transport of its own to the application. It has one connection, or more after a GOAWAY or at the application's limit of
-// streams. While it has none, each of its calls dials, and the transport closes all connections but one.
-type lane struct {
+// An h2cTransport is a transport of its own to the application. It has one connection, or more after a GOAWAY or at the
+// application's limit of streams. While it has none, each of its calls dials, and the transport closes all connections but one.
+type h2cTransport struct {
 	*http.Transport
 	calls int         // calls counts the lane's calls under way. lanes.mu protects it.
 	sweep *time.Timer // sweep closes the lane's connections when it has had no calls for upstreamIdle.
 }
 
-func newLanes(http1 *http.Transport, window int) *lanes {
+func newH2CPool(http1 *http.Transport, window int) *h2cPool {
 	model := http1.Clone()
 	model.IdleConnTimeout = spareIdle
 	model.Protocols = new(http.Protocols)
@@ -51,58 +51,58 @@ func newLanes(http1 *http.Transport, window int) *lanes {
 		}
 		return &smallFrames{Conn: c}, nil
 	}
-	l := new(lanes)
-	for i := range l.all {
+	pool := new(h2cPool)
+	for i := range pool.all {
 		t := model.Clone()
-		l.all[i] = lane{Transport: t, sweep: time.AfterFunc(upstreamIdle, t.CloseIdleConnections)}
-		l.all[i].sweep.Stop() // until its first call ends
+		pool.all[i] = h2cTransport{Transport: t, sweep: time.AfterFunc(upstreamIdle, t.CloseIdleConnections)}
+		pool.all[i].sweep.Stop() // until its first call ends
 	}
-	return l
+	return pool
 }
 
 // enter begins a call of a visitor's connection, and returns its lane.
-func (l *lanes) enter(c *conn) *lane {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+func (p *h2cPool) enter(c *conn) *h2cTransport {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	if c.calls == 0 {
-		c.lane = &l.all[0] // the first ones are the likeliest to be connected
-		for i := range l.all {
-			if l.all[i].calls < c.lane.calls {
-				c.lane = &l.all[i]
+		c.h2c = &p.all[0] // the first ones are the likeliest to be connected
+		for i := range p.all {
+			if p.all[i].calls < c.h2c.calls {
+				c.h2c = &p.all[i]
 			}
 		}
 	}
 	c.calls++
-	c.lane.calls++
-	c.lane.sweep.Stop()
-	return c.lane
+	c.h2c.calls++
+	c.h2c.sweep.Stop()
+	return c.h2c
 }
 
-func (l *lanes) leave(c *conn) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+func (p *h2cPool) leave(c *conn) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	c.calls--
-	c.lane.calls--
-	if c.lane.calls == 0 {
-		c.lane.sweep.Reset(upstreamIdle)
+	c.h2c.calls--
+	if c.h2c.calls == 0 {
+		c.h2c.sweep.Reset(upstreamIdle)
 	}
 }
 
-func (l *lanes) closeIdle() {
-	for i := range l.all {
-		l.all[i].sweep.Stop()
-		l.all[i].CloseIdleConnections()
+func (p *h2cPool) closeIdle() {
+	for i := range p.all {
+		p.all[i].sweep.Stop()
+		p.all[i].CloseIdleConnections()
 	}
 }
 
-// enterLane returns the request's lane, which it keeps until its response has ended.
-func (v *visit) enterLane() *lane {
-	v.hasLane = true
+// enterH2CPool returns the request's lane, which it keeps until its response has ended.
+func (v *visit) enterH2CPool() *h2cTransport {
+	v.isInH2CPool = true
 	return v.proxy.upstream.h2c.enter(connOf(v.request))
 }
 
-func (v *visit) leaveLane() {
-	if v.hasLane {
+func (v *visit) leaveH2CPool() {
+	if v.isInH2CPool {
 		v.proxy.upstream.h2c.leave(connOf(v.request))
 	}
 }

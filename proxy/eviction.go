@@ -17,8 +17,8 @@ const (
 	outOfUse       = 10          // times that silence
 )
 
-// makeRoom ends a connection that can be spared, for a new one that has waited so long.
-func (l *listener) makeRoom(waited time.Duration) {
+// evict ends a connection that can be spared, for a new one that has waited so long.
+func (l *listener) evict(waited time.Duration) {
 	if !l.isBehindProxy {
 		if c := l.findQuiet(); c != nil {
 			c.abort()
@@ -28,7 +28,7 @@ func (l *listener) makeRoom(waited time.Duration) {
 	c := l.findSilent()
 	switch {
 	case c == nil:
-		l.wantsRoom.Store(true)
+		l.wantsEviction.Store(true)
 	case c.hasGoAway.Load():
 		c.Close() // gently, because the peer may still be reading a response, and sending pings
 	case c.isIdleHTTP2():
@@ -36,16 +36,16 @@ func (l *listener) makeRoom(waited time.Duration) {
 	case c.isSilentFor(outOfUse * l.silence):
 		c.abort()
 	case waited < l.patience:
-		l.wantsRoom.Store(true)
+		l.wantsEviction.Store(true)
 	case c.isSilentFor(l.silence): // or a request has arrived during the search
 		c.abort()
 	}
 }
 
-// makesRoom reports whether the connection of a request should end with its response.
-func (v *visit) makesRoom() bool {
-	wantsRoom := &v.proxy.listener.wantsRoom
-	return v.request.ProtoMajor == 1 && wantsRoom.Load() && wantsRoom.Swap(false)
+// volunteersForEviction reports whether the connection of a request should end with its response.
+func (v *visit) volunteersForEviction() bool {
+	wantsEviction := &v.proxy.listener.wantsEviction
+	return v.request.ProtoMajor == 1 && wantsEviction.Load() && wantsEviction.Swap(false)
 }
 
 // findQuiet returns a visitor's connection to close, or nil. Of those without a request, it takes the host with the most

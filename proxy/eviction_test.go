@@ -51,7 +51,7 @@ func TestBalancersConnectionInUseMakesRoomWithItsNextResponse(t *testing.T) {
 	same(t, "the first POST", first.status(), 200)
 	s.letTimePassUntil(func(c *conn) bool { return c.isSilentFor(forever) })
 	second := dial(t, s.address).send(post)
-	nodetest.Eventually(t, "the proxy wants room", s.listener.wantsRoom.Load)
+	nodetest.Eventually(t, "the proxy wants room", s.listener.wantsEviction.Load)
 	resp, _ := first.send(post).answer()
 	same(t, "its next POST, and Connection: close", fmt.Sprint(resp.StatusCode, resp.Close), "200 true")
 	first.Close()

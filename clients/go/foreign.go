@@ -31,13 +31,13 @@ func isForeign(err error) bool {
 func (c *Client) noteResponder(n *node, call *call, err error) error {
 	if err == nil {
 		n.served.add(call.path)
-		c.dialer.names.noteWeir(call.peer)
+		c.dialer.dns.noteWeir(call.peer)
 		return nil
 	}
 	if !isForeign(err) {
 		return err
 	}
-	if c.dialer.names.noteStranger(call.peer) {
+	if c.dialer.dns.noteForeignServer(call.peer) {
 		c.closeIdle()
 	}
 	if p, ok := errors.AsType[*Problem](err); ok && p.Status == http.StatusNotFound && n.served.has(call.path) {

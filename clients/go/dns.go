@@ -20,25 +20,25 @@ const (
 	maxStale = 24 * time.Hour
 	// lookupTimeout leaves the resolver time to pass a silent name server for each search domain.
 	lookupTimeout = 2 * time.Minute
-	// maxUnheard is how long an address serves after weir's last answer there, once DNS says "no such name". Resolvers also
+	// maxUnconfirmed is how long an address serves after weir's last answer there, once DNS says "no such name". Resolvers also
 	// say that when they fail. But if the name is really gone, a stranger may inherit the address.
-	maxUnheard = 2 * time.Minute
+	maxUnconfirmed = 2 * time.Minute
 )
 
-// names remembers the addresses of each name, so that a failure of DNS does not cut the client off from its nodes.
-type names struct {
+// dnsCache remembers the addresses of each name, so that a failure of DNS does not cut the client off from its nodes.
+type dnsCache struct {
 	find func(ctx context.Context, host string) ([]net.IPAddr, error)
 	wait time.Duration // at most lateAfter
 	log  *slog.Logger
 
 	isClosed atomic.Bool // from Close until the next call; look-ups then end with their last user
 
-	mu     sync.Mutex
-	byHost map[string]*name
-	heard  map[netip.Addr]time.Time // weir's last answer at each address, unless another server has answered since
+	mu         sync.Mutex
+	byHost     map[string]*dnsEntry
+	answeredAt map[netip.Addr]time.Time // weir's last answer at each address, unless another server has answered since
 }
 
-type name struct {
+type dnsEntry struct {
 	addresses []net.IPAddr // of the latest look-up that has found any
 	expires   time.Time    // of the addresses
 	running   *lookup      // nil between look-ups
@@ -60,14 +60,14 @@ var errLate = errors.New("the look-up is late")
 
 // resolve returns the addresses for a new connection: those of the look-up, or the last ones if that fails or is late.
 // From then on it does not wait, until a look-up is in time again.
-func (ns *names) resolve(ctx context.Context, host string, n *name, l *lookup) ([]net.IPAddr, error) {
-	last, isFailing := ns.recall(n)
+func (c *dnsCache) resolve(ctx context.Context, host string, n *dnsEntry, l *lookup) ([]net.IPAddr, error) {
+	last, isFailing := c.recall(n)
 	if len(last) > 0 && isFailing {
 		return last, nil
 	}
 	var late <-chan time.Time
 	if len(last) > 0 {
-		late = time.After(ns.wait)
+		late = time.After(c.wait)
 	}
 	cause := errLate
 	select {
@@ -80,72 +80,72 @@ func (ns *names) resolve(ctx context.Context, host string, n *name, l *lookup) (
 		cause = l.err
 	case <-late:
 	}
-	if last, _ = ns.recall(n); len(last) == 0 { // the name is missing now, or the day has ended
-		return ns.resolve(ctx, host, n, l)
+	if last, _ = c.recall(n); len(last) == 0 { // the name is missing now, or the day has ended
+		return c.resolve(ctx, host, n, l)
 	}
-	if ns.markFailing(n) && n.warnings.isDue() {
-		ns.log.Warn("DNS fails or is slow; using the last addresses of a weir node", "name", host, "error", cause)
+	if c.markFailing(n) && n.warnings.isDue() {
+		c.log.Warn("DNS fails or is slow; using the last addresses of a weir node", "name", host, "error", cause)
 	}
 	return last, nil
 }
 
 // begin starts a look-up, unless one is running. The caller must leave it.
-func (ns *names) begin(host string) (*name, *lookup) {
-	ns.mu.Lock()
-	defer ns.mu.Unlock()
-	n := ns.byHost[host]
+func (c *dnsCache) begin(host string) (*dnsEntry, *lookup) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	n := c.byHost[host]
 	if n == nil {
-		n = new(name)
-		ns.byHost[host] = n
+		n = new(dnsEntry)
+		c.byHost[host] = n
 	}
 	if n.running == nil {
 		ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 		n.running = &lookup{done: make(chan struct{}), cancel: cancel}
-		go ns.run(ctx, host, n, n.running)
+		go c.run(ctx, host, n, n.running)
 	}
 	n.running.users++
 	return n, n.running
 }
 
 // leave notes that a connection no longer needs its look-up.
-func (ns *names) leave(n *name, l *lookup) {
-	ns.mu.Lock()
-	defer ns.mu.Unlock()
+func (c *dnsCache) leave(n *dnsEntry, l *lookup) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	l.users--
-	ns.cancelIfUnwanted(n)
+	c.cancelIfUnwanted(n)
 }
 
 // close ends each running look-up as soon as no connection needs it.
-func (ns *names) close() {
-	ns.isClosed.Store(true)
-	ns.mu.Lock()
-	defer ns.mu.Unlock()
-	for _, n := range ns.byHost {
-		ns.cancelIfUnwanted(n)
+func (c *dnsCache) close() {
+	c.isClosed.Store(true)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, n := range c.byHost {
+		c.cancelIfUnwanted(n)
 	}
 }
 
 // cancelIfUnwanted ends a look-up without users if the client is closed. The caller must hold mu.
-func (ns *names) cancelIfUnwanted(n *name) {
-	if l := n.running; l != nil && l.users == 0 && ns.isClosed.Load() {
+func (c *dnsCache) cancelIfUnwanted(n *dnsEntry) {
+	if l := n.running; l != nil && l.users == 0 && c.isClosed.Load() {
 		l.cancel()
 		n.running = nil
 	}
 }
 
-func (ns *names) run(ctx context.Context, host string, n *name, l *lookup) {
+func (c *dnsCache) run(ctx context.Context, host string, n *dnsEntry, l *lookup) {
 	defer close(l.done)
 	defer l.cancel()
 	began := time.Now()
-	l.addresses, l.err = ns.find(ctx, host)
+	l.addresses, l.err = c.find(ctx, host)
 
-	ns.mu.Lock()
-	defer ns.mu.Unlock()
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	if n.running != l {
 		return // it was closed
 	}
 	n.running = nil
-	maps.DeleteFunc(ns.heard, func(_ netip.Addr, at time.Time) bool { return time.Since(at) > maxUnheard })
+	maps.DeleteFunc(c.answeredAt, func(_ netip.Addr, at time.Time) bool { return time.Since(at) > maxUnconfirmed })
 	if l.err != nil {
 		n.isMissing = n.isMissing || isNotFound(l.err)
 		return
@@ -153,7 +153,7 @@ func (ns *names) run(ctx context.Context, host string, n *name, l *lookup) {
 	n.addresses = l.addresses
 	n.expires = time.Now().Add(maxStale)
 	n.isMissing = false
-	n.isFailing = n.isFailing && time.Since(began) > ns.wait
+	n.isFailing = n.isFailing && time.Since(began) > c.wait
 }
 
 // findsOthers waits for the look-up, and reports whether it has an address beyond those.
@@ -169,12 +169,12 @@ func (l *lookup) findsOthers(ctx context.Context, known []net.IPAddr) bool {
 }
 
 // recall returns those of the last addresses that may still serve.
-func (ns *names) recall(n *name) (addresses []net.IPAddr, isFailing bool) {
-	ns.mu.Lock()
-	defer ns.mu.Unlock()
+func (c *dnsCache) recall(n *dnsEntry) (addresses []net.IPAddr, isFailing bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	if n.isMissing {
-		isUnheard := func(a net.IPAddr) bool { return time.Since(ns.heard[addrOf(a.IP)]) > maxUnheard }
-		return slices.DeleteFunc(slices.Clone(n.addresses), isUnheard), n.isFailing
+		isUnconfirmed := func(a net.IPAddr) bool { return time.Since(c.answeredAt[addrOf(a.IP)]) > maxUnconfirmed }
+		return slices.DeleteFunc(slices.Clone(n.addresses), isUnconfirmed), n.isFailing
 	}
 	if time.Now().After(n.expires) {
 		return nil, n.isFailing
@@ -183,20 +183,20 @@ func (ns *names) recall(n *name) (addresses []net.IPAddr, isFailing bool) {
 }
 
 // noteWeir notes that weir has answered at an address.
-func (ns *names) noteWeir(peer netip.Addr) {
-	ns.mu.Lock()
-	defer ns.mu.Unlock()
-	if len(ns.byHost) > 0 { // only look-ups remove old entries
-		ns.heard[peer] = time.Now()
+func (c *dnsCache) noteWeir(peer netip.Addr) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.byHost) > 0 { // only look-ups remove old entries
+		c.answeredAt[peer] = time.Now()
 	}
 }
 
-// noteStranger notes that another server has answered at an address, and reports whether a missing name has lost it.
-func (ns *names) noteStranger(peer netip.Addr) bool {
-	ns.mu.Lock()
-	defer ns.mu.Unlock()
-	delete(ns.heard, peer)
-	for _, n := range ns.byHost {
+// noteForeignServer notes that another server has answered at an address, and reports whether a missing name has lost it.
+func (c *dnsCache) noteForeignServer(peer netip.Addr) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.answeredAt, peer)
+	for _, n := range c.byHost {
 		if n.isMissing && slices.ContainsFunc(n.addresses, func(a net.IPAddr) bool { return addrOf(a.IP) == peer }) {
 			return true
 		}
@@ -218,9 +218,9 @@ func addrOf(ip net.IP) netip.Addr {
 }
 
 // markFailing reports whether the failure is new.
-func (ns *names) markFailing(n *name) bool {
-	ns.mu.Lock()
-	defer ns.mu.Unlock()
+func (c *dnsCache) markFailing(n *dnsEntry) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	isNew := !n.isFailing
 	n.isFailing = true
 	return isNew

@@ -103,8 +103,8 @@ func (f *framer) peerOf(id uint32) string {
 	return ""
 }
 
-// callsInLanes returns how many lanes have each number of calls.
-func (s *site) callsInLanes() string {
+// callsInPool returns how many lanes have each number of calls.
+func (s *site) callsInPool() string {
 	l := s.upstream.h2c
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -122,7 +122,7 @@ func TestCallsShareAConnectionOnlyWithThoseOfTheirVisitor(t *testing.T) {
 	peer := first.peerOf(1)
 	same(t, "another visitor shares the connection", second.peerOf(1) == peer, false)
 	same(t, "the first visitor's next call", first.peerOf(3), peer)
-	same(t, "lanes", s.callsInLanes(), "map[0:126 1:1 2:1]")
+	same(t, "lanes", s.callsInPool(), "map[0:126 1:1 2:1]")
 
 	must(t, first.WriteRSTStream(1, http2.ErrCodeCancel))
 	s.awaitRequests(2)
@@ -130,7 +130,7 @@ func TestCallsShareAConnectionOnlyWithThoseOfTheirVisitor(t *testing.T) {
 	first.wire.Close()
 	second.wire.Close()
 	s.awaitRequests(0)
-	same(t, "lanes after the end", s.callsInLanes(), "map[0:128]")
+	same(t, "lanes after the end", s.callsInPool(), "map[0:128]")
 }
 
 // countDials counts the dials of the first lane.
@@ -159,7 +159,7 @@ func TestCallWhoseBodyWasGivenUpIsNotSentAgain(t *testing.T) {
 	same(t, "dials", dials.Load(), 1)
 }
 
-func TestBusyLaneDialsOnce(t *testing.T) {
+func TestBusyH2CTransportDialsOnce(t *testing.T) {
 	t.Parallel()
 	s := startSite(t, generous, serveH2C(t, tellPeer))
 	dials := s.countDials()
@@ -173,7 +173,7 @@ func TestBusyLaneDialsOnce(t *testing.T) {
 	same(t, "dials", dials.Load(), 1)
 }
 
-func TestVisitorsBeyondTheLanesShareTheEmptiest(t *testing.T) {
+func TestVisitorsBeyondThePoolShareTheLeastBusyTransport(t *testing.T) {
 	t.Parallel()
 	s := startSite(t, generous, serveH2C(t, tellPeer))
 	busy := dialHTTP2(t, s.address)
@@ -184,14 +184,14 @@ func TestVisitorsBeyondTheLanesShareTheEmptiest(t *testing.T) {
 		peers[s.open("GET /").response().Header.Get("Peer")] = true
 	}
 	same(t, "connections to the application", len(peers), 128)
-	same(t, "lanes", s.callsInLanes(), "map[1:54 2:73 3:1]")
+	same(t, "lanes", s.callsInPool(), "map[1:54 2:73 3:1]")
 }
 
-func TestWebSocketTakesNoLane(t *testing.T) {
+func TestWebSocketTakesNoH2CTransport(t *testing.T) {
 	t.Parallel()
 	s := startSite(t, generous, strings.Replace(serveRaw(t, echoSocket), "http", "h2c", 1))
 	s.openSocket()
-	same(t, "lanes", s.callsInLanes(), "map[0:128]")
+	same(t, "lanes", s.callsInPool(), "map[0:128]")
 }
 
 func TestBodiesGetSmallBuffersWhateverFramesTheApplicationAllows(t *testing.T) {

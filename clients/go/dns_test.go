@@ -18,7 +18,7 @@ import (
 // scriptedDNS answers look-ups in virtual time.
 type scriptedDNS struct {
 	t       *testing.T
-	names   *names
+	names   *dnsCache
 	log     strings.Builder
 	answer  string // an IP address, SERVFAIL or NXDOMAIN
 	takes   time.Duration
@@ -29,7 +29,7 @@ func withScriptedDNS(t *testing.T, timeout time.Duration, test func(*scriptedDNS
 	synctest.Test(t, func(t *testing.T) {
 		dns := &scriptedDNS{t: t, answer: "192.0.2.1"}
 		c, _ := New(Config{Nodes: []string{"http://weir.test"}, WhenAway: Failing, Timeout: timeout, Log: slog.New(slog.NewTextHandler(&dns.log, nil))})
-		dns.names = &c.dialer.names
+		dns.names = &c.dialer.dns
 		dns.names.find = dns.find
 		dns.expect("192.0.2.1 after 0s")
 		test(dns)

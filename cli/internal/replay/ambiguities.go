@@ -19,20 +19,20 @@ const (
 )
 
 const (
-	unitDoubt = "durations that name no unit would put a sorted log out of order, so their unit is in doubt; " +
+	ambiguousUnitWarning = "durations that name no unit would put a sorted log out of order, so their unit is in doubt; " +
 		"pass --duration-unit s for seconds, as nginx writes them, or ms, as morgan does"
 	hopsRemedy = "if a balancer sends X-Forwarded-For, and Caddy's trusted_proxies lists it, pass --forwarded-for; if further proxies " +
 		"follow the logging one, see --missing-hops; otherwise lower trusted_hops, or leave out direct requests with --exclude-path"
 	namesRemedy = "pass --refused-names account if those names have had the right password, and otherwise --refused-names address"
 )
 
-// doubts collects what the lines of a log leave open.
-type doubts struct {
+// ambiguities collects what the lines of a log leave open.
+type ambiguities struct {
 	unit        bool  // the assumed unit of durations looks wrong; set by include
 	noUnit      bool  // durations have an unknown one, and are ignored
 	subrequests bool  // may be among the requests
 	withHeader  int64 // requests whose client is from X-Forwarded-For
-	names       int64 // requests that count for their address, although their name may be an account
+	accounts    int64 // requests that count for their address, although their name may be an account
 
 	twoAddresses bool // a line begins with two, and does not show which of them is the client
 
@@ -48,96 +48,96 @@ type doubts struct {
 	example     string // the place and the header of the first
 }
 
-func (d *doubts) add(r *record) {
-	d.noUnit = d.noUnit || r.unitUnknown
-	d.subrequests = d.subrequests || r.mayBeSubrequest
-	d.twoAddresses = d.twoAddresses || r.hasTwoAddresses
+func (a *ambiguities) add(r *rawEntry) {
+	a.noUnit = a.noUnit || r.unitUnknown
+	a.subrequests = a.subrequests || r.mayBeSubrequest
+	a.twoAddresses = a.twoAddresses || r.hasTwoAddresses
 	if r.hasHeader {
-		d.withHeader += r.copies
+		a.withHeader += r.copies
 	}
-	if r.nameInDoubt {
-		d.names += r.copies
+	if r.hasAmbiguousAccount {
+		a.accounts += r.copies
 	}
 	if r.mayBeArrival {
-		d.order.add(r)
+		a.order.add(r)
 	}
 	if !r.unitAssumed {
 		return
 	}
-	d.assumed++
+	a.assumed++
 	if r.took > slow {
-		d.slow++
+		a.slow++
 	} else if r.took < quick {
-		d.quick++
+		a.quick++
 	}
 }
 
-func (d *doubts) addTwoReadings(e *entry) {
-	if d.twoReadings++; d.example == "" {
-		d.example = fmt.Sprintf("%s:%d has %.200q", e.source.name, e.line, cmp.Or(e.relayed, e.address))
+func (a *ambiguities) addTwoReadings(e *entry) {
+	if a.twoReadings++; a.example == "" {
+		a.example = fmt.Sprintf("%s:%d has %.200q", e.source.name, e.line, cmp.Or(e.relayed, e.address))
 	}
 }
 
 // include adds the doubts about a whole log.
-func (d *doubts) include(log *doubts) {
+func (a *ambiguities) include(log *ambiguities) {
 	if log.slow >= minSlow && log.quick*quickOneOut < log.assumed {
-		d.unit = true
+		a.unit = true
 	}
-	d.timeIsOpen = d.timeIsOpen || log.order.isOpen()
-	d.suggestsEnds = d.suggestsEnds || log.order.suggestsEnds()
-	d.noUnit = d.noUnit || log.noUnit
-	d.subrequests = d.subrequests || log.subrequests
-	d.twoAddresses = d.twoAddresses || log.twoAddresses
-	d.withHeader += log.withHeader
-	d.names += log.names
+	a.timeIsOpen = a.timeIsOpen || log.order.isOpen()
+	a.suggestsEnds = a.suggestsEnds || log.order.suggestsEnds()
+	a.noUnit = a.noUnit || log.noUnit
+	a.subrequests = a.subrequests || log.subrequests
+	a.twoAddresses = a.twoAddresses || log.twoAddresses
+	a.withHeader += log.withHeader
+	a.accounts += log.accounts
 }
 
 var errTwoAddresses = errors.New("the visitor is in doubt, because lines begin with two addresses; " +
 	"pass --header-position first if X-Forwarded-For stands before the peer's address, or --header-position last if it follows, " +
 	"and --forwarded-for if a proxy of yours sets that header")
 
-// headerDoubt returns an error if X-Forwarded-For cannot be told from the peer, or if the log may have it as a node gets it.
+// headerAmbiguity returns an error if X-Forwarded-For cannot be told from the peer, or if the log may have it as a node gets it.
 // In a proxy's log, only the few visitors who send the header themselves have so many entries.
-func (r *Report) headerDoubt() error {
-	d := &r.doubts
-	if d.twoAddresses {
+func (r *Report) headerAmbiguity() error {
+	a := &r.ambiguities
+	if a.twoAddresses {
 		return errTwoAddresses
 	}
-	compared := min(cmp.Or(d.withHeader, r.Requests), r.Counted) // requests without a limit must not dilute the others
-	if d.twoReadings*20 < max(compared, 1) {
+	compared := min(cmp.Or(a.withHeader, r.Requests), r.Counted) // requests without a limit must not dilute the others
+	if a.twoReadings*20 < max(compared, 1) {
 		return nil
 	}
 	return fmt.Errorf("the visitor is in doubt, because the log does not show whether X-Forwarded-For is complete (%s); "+
 		"pass --missing-hops 0 if it is logged as a node gets it (by an application, by Envoy, or as $proxy_add_x_forwarded_for), "+
-		"or --missing-hops 1 if your last proxy logs it as it arrives ($http_x_forwarded_for)", d.example)
+		"or --missing-hops 1 if your last proxy logs it as it arrives ($http_x_forwarded_for)", a.example)
 }
 
-var errTimeDoubt = errors.New("the log does not show that its times are those of the arrivals, as weir has assumed; " + timeRemedy)
+var errAmbiguousTime = errors.New("the log does not show that its times are those of the arrivals, as weir has assumed; " + timeRemedy)
 
-// timeDoubt returns an error if the log's times are probably no arrivals, or if "0 refused" would rest on that assumption.
-func (r *Report) timeDoubt() error {
-	unconfirmedPass := r.doubts.timeIsOpen && r.Refused == 0
-	if r.doubts.suggestsEnds || unconfirmedPass {
-		return errTimeDoubt
+// timeAmbiguity returns an error if the log's times are probably no arrivals, or if "0 refused" would rest on that assumption.
+func (r *Report) timeAmbiguity() error {
+	unconfirmedPass := r.ambiguities.timeIsOpen && r.Refused == 0
+	if r.ambiguities.suggestsEnds || unconfirmedPass {
+		return errAmbiguousTime
 	}
 	return nil
 }
 
-func (r *run) warnOfDoubts() {
-	d, all := &r.report.doubts, r.report.Requests+r.report.Late
-	if err := r.report.headerDoubt(); err != nil {
+func (r *run) warnOfAmbiguities() {
+	a, all := &r.report.ambiguities, r.report.Requests+r.report.Late
+	if err := r.report.headerAmbiguity(); err != nil {
 		r.warn("%v", err)
 	}
-	r.warnIf(d.timeIsOpen, "%v", errTimeDoubt)
-	r.warnIf(d.unit, "%s", unitDoubt)
-	r.warnIf(d.unit && r.report.Late > 0, "left out %s too far out of order", english.Plural(r.report.Late, "line"))
-	r.warnIf(d.noUnit, "durations are whole numbers, so their unit is in doubt, and requests count when they end; "+
+	r.warnIf(a.timeIsOpen, "%v", errAmbiguousTime)
+	r.warnIf(a.unit, "%s", ambiguousUnitWarning)
+	r.warnIf(a.unit && r.report.Late > 0, "left out %s too far out of order", english.Plural(r.report.Late, "line"))
+	r.warnIf(a.noUnit, "durations are whole numbers, so their unit is in doubt, and requests count when they end; "+
 		"give Caddy's duration_format with --duration-unit ms or ns")
-	r.warnIf(d.subrequests, "the log has no ClientRequestSource, so subrequests of Cloudflare's Workers count as visits")
-	r.warnIf(d.names > 0, "counted %s by address, whose name the server had never let in; %s",
-		english.Plural(d.names, "request"), namesRemedy)
-	r.warnIf(d.fewHops > 0, "too few addresses for trusted_hops: %s", hopsRemedy)
-	if without := all - d.withHeader; r.Format.ForwardedFor && without*20 >= all { // a few are health checks
+	r.warnIf(a.subrequests, "the log has no ClientRequestSource, so subrequests of Cloudflare's Workers count as visits")
+	r.warnIf(a.accounts > 0, "counted %s by address, whose name the server had never let in; %s",
+		english.Plural(a.accounts, "request"), namesRemedy)
+	r.warnIf(a.fewHops > 0, "too few addresses for trusted_hops: %s", hopsRemedy)
+	if without := all - a.withHeader; r.Format.ForwardedFor && without*20 >= all { // a few are health checks
 		r.warn("%s of the requests have no X-Forwarded-For, and so only the peer's address", english.Percent(without, all))
 	}
 }
