@@ -9,7 +9,8 @@ const ZoneError = time.Hour
 
 // Zoned has the parts of the fingerprint of a [Period] whose end depends on a zone database. Two nodes can have different
 // databases, and would then count one period in two counters. With these parts, the holder finds the counter that the other node
-// has begun. Other checks have the zero Zoned, unless their period is under a minute.
+// has begun. Other checks have the zero Zoned, unless their period is under a minute, or the holder must keep their counter for
+// longer.
 type Zoned struct {
 	// Fingerprint is the check's fingerprint before [Check.InPeriod] has mixed a period into it. It is 0 if the holder must only
 	// keep the counter for longer, and not look for another.

@@ -252,7 +252,7 @@ func TestReservationsSettleOnAFullNode(t *testing.T) {
 	})
 }
 
-// A stranger could also displace the credits, so such a window gets no approximate count at all.
+// An outsider could also displace the credits, so such a window gets no approximate count at all.
 func TestStrangerLocksNoCustomerOutOfALongWindow(t *testing.T) {
 	onFullNodes(t, "estimate", func(t *testing.T, n *fullNodes) {
 		refused := 0

@@ -100,7 +100,7 @@ type (
 	Source = customers.Source
 	// SourcePart identifies an override in a [Source].
 	SourcePart = customers.SourcePart
-	// Question has the Subjects and the IP of a customer's requests, and optionally the one Bucket of interest.
+	// Question has the Subjects and the IP of a customer's requests, and optionally a single Bucket of interest.
 	Question = customers.Question
 	// Findings have a customer's Limits, how many more are Omitted, and the buckets that remain Unexamined.
 	Findings = customers.Findings
@@ -113,13 +113,14 @@ func (l *Limiter) Usage(ctx context.Context, q UsageQuery) (*UsageList, error) {
 }
 
 // Standings returns up to 200 limits of a customer, the fullest first. These are the limits whose key consists of some of the
-// subjects, the reported limits whose key contains all of them, and shared limits that refuse. It leaves out unused limits if
-// there are many, and those of other credentials than the first. The error is a [*policy.FieldError] or that of the context.
+// subjects, the reported limits whose key contains all of them, and shared limits that refuse. It leaves out an unused limit if
+// the policy has many, or if it belongs to another credential than the first. The error is a [*policy.FieldError] or that of the
+// context.
 func (l *Limiter) Standings(ctx context.Context, subjects ...Subject) ([]Standing, error) {
 	return l.customers.Standings(ctx, subjects)
 }
 
-// Examine is [Limiter.Standings] for a question that may also name an address or a bucket. It says what it has left out.
+// Examine is [Limiter.Standings] for a question that may also name an address or a bucket. The findings also list the omissions.
 func (l *Limiter) Examine(ctx context.Context, q Question) (Findings, error) {
 	return l.customers.Examine(ctx, q)
 }

@@ -54,7 +54,8 @@ type Limiter struct {
 	checkOutcomes engine.Outcomes // checkOutcomes counts the results of takes from the limits that callers supply.
 	blocked       atomic.Uint64   // blocked counts the takes that an operator's block has refused.
 	rejections    rejections
-	longPeriods   atomic.Bool // longPeriods becomes true for good when a caller supplies a period of a day or more.
+	// longPeriods becomes true for good when a caller supplies a period, or a fixed or rolling window, of a day or more.
+	longPeriods atomic.Bool
 }
 
 // New returns a limiter that decides by the policy. Call it before the cluster opens.
@@ -92,7 +93,7 @@ func (l *Limiter) SetPolicy(p *policy.Policy) { l.engine.SetPolicy(p) }
 // CheckOutcomes returns the statistics of the limits that callers supply.
 func (l *Limiter) CheckOutcomes() *engine.Outcomes { return &l.checkOutcomes }
 
-// ChecksLongPeriods reports whether a caller has ever supplied a period of a day or more.
+// ChecksLongPeriods reports whether a caller has ever supplied a period, or a fixed or rolling window, of a day or more.
 func (l *Limiter) ChecksLongPeriods() bool { return l.longPeriods.Load() }
 
 // Blocked returns how many requests were refused because their caller is blocked.

@@ -90,8 +90,8 @@ func (due *corrections) add(c leaky.Check, units int64) {
 	(*due)[c.Fingerprint] = c
 }
 
-// restoreLimit gives a check its true rule again, and turns its outcome into the one under that rule. The counts in the outcome
-// include the corrections that are due for earlier requests of the batch.
+// restoreLimit gives a check its true rule again, and recomputes its outcome under that rule. The counts in the outcome include
+// the corrections that are due for earlier requests of the batch.
 func (i *Item) restoreLimit(over overage, due *corrections) {
 	t := &i.txn
 	c, o := &t.Checks[over.at], &t.Outcomes[over.at]

@@ -50,7 +50,7 @@ func (l *Limiter) resolvePeriods(ctx context.Context, p *engine.InForce, items [
 	var undecided []periodOf
 	for i, item := range items {
 		fair.Yield(i)
-		// A customer without a name continues its fullest period, and a refund can change which one that is.
+		// A customer without a name continues its fullest period, and a refund can make another period the fullest.
 		if item.plan.Action.GivesBack() && slices.ContainsFunc(undecided, item.hasCountOf) {
 			items = items[:i]
 			break

@@ -22,11 +22,10 @@ import (
 // its units may have begun to return by themselves. After a split, the refund of an earlier take can also return the
 // other side's units in a window.
 //
-// A response waits for its refund, so a visitor who reads it to its end finds the units with the next request. Its rate
-// limit headers show the count before the refund. If the visitor leaves so early that the middleware skips the
-// application, the request is refunded, whatever refund_on lists. Every request stays counted if no client reports its
-// status, as in weir replay. A request that names its buckets, and lists one with
-// refund_on before another, is decided in mode all.
+// A response waits for its refund, so a visitor that has read the whole response finds the units with its next request. The
+// response's rate limit headers show the count before the refund. If the visitor leaves so early that the middleware skips the
+// application, the request is refunded, whatever refund_on lists. Every request stays counted if no client reports its status, as
+// in weir replay. A request that names its buckets, and lists one with refund_on before another, is decided in mode all.
 
 // Receipt is the part of a take's answer that later calls about the same request need.
 type Receipt struct {

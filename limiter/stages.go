@@ -66,8 +66,9 @@ func (w windowsInUse) changedBy(item *Item) bool {
 	return false
 }
 
-// differsFrom is changedBy for one check. That is so if the check treats its own count differently than an earlier request does,
-// or looks for a share in a window in which an earlier request counts.
+// differsFrom is changedBy for one check. It reports true if the check moves its spent share although an earlier request with the
+// same count leaves it in place, or the reverse. It also reports true if the check looks for a share in a window in which an
+// earlier request counts.
 func (w windowsInUse) differsFrom(c *leaky.Check) bool {
 	if leaves, used := w[c.Fingerprint]; used && leaves != (c.OtherWindows != nil) {
 		return true

@@ -24,10 +24,10 @@ var messageFiles embed.FS
 const (
 	messageForbidden   = "forbidden"
 	messageRateLimited = "rate_limited"
-	messageLongWait    = "limit_reached" // It replaces rate_limited for a wait of an hour or more.
+	messageLongWait    = "limit_reached" // messageLongWait replaces rate_limited for a wait of an hour or more.
 	messageForm        = "invalid_form_body"
-	messageTooOften    = "changed_too_often" // It is for a form field whose code has no text of its own.
-	messageInvalid     = "invalid_value"     // It is the same without a wait.
+	messageTooOften    = "changed_too_often" // messageTooOften is for a form field whose code has no text of its own.
+	messageInvalid     = "invalid_value"     // messageInvalid replaces messageTooOften if the rule states no wait.
 	messageMinutes     = "try_again_minutes"
 	messageSeconds     = "try_again_seconds"
 

@@ -18,8 +18,8 @@ func (b *Bucket) isBilled(keyWindow time.Duration) bool {
 	return !b.Period.IsZero() || b.IsLongQuota()
 }
 
-// refundsByStatus reports whether RefundOn lists an HTTP status. A bucket that only the handler refunds usually guards a login,
-// so it must keep its limit on a full node.
+// refundsByStatus reports whether RefundOn lists an HTTP status. A rate limit that only the handler refunds usually guards a
+// login, so it must keep its limit on a full node.
 func (b *Bucket) refundsByStatus() bool {
 	return slices.ContainsFunc(b.RefundOn, func(status string) bool { return status != "handler" })
 }

@@ -9,7 +9,8 @@ import (
 	"weir/policy"
 )
 
-// A full node would otherwise read a false estimate in the window of another plan, and report it as the customer's spent share.
+// A full node would otherwise read a false approximate count in the window of another plan, and report it as the customer's spent
+// share.
 func TestChecksAtOtherPlansAreBillsByTheirOwnWindow(t *testing.T) {
 	p := mustParse(t, `
 version: 1

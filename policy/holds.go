@@ -53,8 +53,8 @@ func (h Holds) tag(ticket uint64, c *leaky.Check) uint32 {
 	return uint32(h(string(b[:])))
 }
 
-// SetTickets gives a new ticket to the checks of slots. For a release or a renewal, it gives them the ticket of the hold instead. An
-// error describes what is wrong with the hold.
+// SetTickets gives a new ticket to the checks of slots. For a release or a renewal, it gives them the ticket of the hold instead.
+// An error describes the problem with the hold.
 func (h Holds) SetTickets(checks []leaky.Check, action leaky.Action, hold string) error {
 	switch {
 	case action == leaky.Release || action == leaky.Renew:

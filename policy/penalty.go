@@ -17,7 +17,7 @@ import (
 //     true. Charges still count, but nothing lengthens the penalty. Retry-After is the later of its end and the
 //     bucket's own wait.
 //   - It ends early by the action reset, which also forgets earlier penalties. weir why shows it. The next period,
-//     another plan or another window does not end it, but an edit that makes the bucket begin anew does. The exception
+//     another plan or another window does not end it, but an edit that makes the bucket start again does. The exception
 //     is an edit between period and rolling of the same length, such as period: hour and rolling: 1h. An unlimited plan
 //     ignores a penalty. If you edit block_for, running penalties keep their end; if you remove it, they end.
 

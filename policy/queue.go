@@ -113,9 +113,9 @@ func (b *Bucket) queueLength(limit int64) int32 {
 	return int32(cmp.Or(b.Queue, min(defaultWaitersPerSlot*limit, mostWaitersByDefault)))
 }
 
-// compareQueues gives the order in which a request passes the queues of its buckets. The request joins a queue only when it has
-// reached the front of all earlier ones. A caller's own queue comes first, so the caller has no more places in a shared queue
-// than it has slots of its own. The order is the same for all routes and plans, so that no two requests wait for each other.
+// compareQueues gives the order in which a request passes the queues of its buckets. The request joins a queue only when its turn
+// has come in all earlier ones. A caller's own queue comes first, so the caller has no more places in a shared queue than it has
+// slots of its own. The order is the same for all routes and plans, so that no two requests wait for each other.
 func compareQueues(a, b *Bucket) int {
 	return cmp.Or(cmp.Compare(a.breadth(), b.breadth()), cmp.Compare(a.Limit(), b.Limit()), cmp.Compare(a.Index, b.Index))
 }

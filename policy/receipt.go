@@ -23,7 +23,7 @@ const maxReceipt = 1024
 
 // A spending is what a take has spent in one count.
 type spending struct {
-	bucket *Bucket // bucket is nil in a share that was read from a receipt.
+	bucket *Bucket // bucket is nil in a spending that was read from a receipt.
 	count  uint64  // count identifies the count by its [Keys.countID].
 	units  int64
 	limit  int64 // limit is the limit under which the units were taken.
@@ -56,7 +56,8 @@ func (p *Plan) noteSpending(b *Bucket, count uint64, units int64, chosen *choice
 		s.units = max(s.units, units)
 		return
 	}
-	// A bucket in shadow mode counts even with a limit of 0.
+	// A bucket in shadow mode may count even under a ban. The limit is then stored as 1, because a refund under a ban changes
+	// nothing.
 	s := spending{bucket: b, count: count, units: units, limit: max(chosen.Limit(), 1)}
 	if b.kind().Drains {
 		s.window = chosen.Window()

@@ -10,8 +10,8 @@ import "weir/leaky"
 // so up to limit-1 earlier failures add to the guesses.
 const triesWindow = leaky.ShortQuotaWindow
 
-// CountsTries reports whether the rule is a lockout that also counts tries. That needs cleared_by_succeed, or right passwords
-// would use up the tries.
+// CountsTries reports whether the rule is a lockout that also counts tries. That needs cleared_by_succeed, because right
+// passwords would otherwise use up the tries.
 func (r *OperationRule) CountsTries() bool { return r.Kind == LockoutRule && r.ClearedBySucceed }
 
 // TriesRule returns the rule that counts a lockout's tries. Its window is never longer than the lockout's.

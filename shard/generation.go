@@ -47,7 +47,7 @@ type generation struct {
 	next atomic.Pointer[generation]
 }
 
-// newGeneration returns a generation that is half full with that many words. Half as many more fit into it.
+// newGeneration returns a generation that is half full with that many words. It accepts one and a half times as many.
 func newGeneration(words int) *generation {
 	n := max(minEntries, 2*words)
 	return &generation{entries: make([]entry, n), maxClaims: int64(n) * 3 / 4}

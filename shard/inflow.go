@@ -102,7 +102,8 @@ func (in *Inflow) Overrun() bool {
 	return grown+in.turnedAway()-in.forgiven.Load() >= in.capacity/16
 }
 
-// StartedCrowded reports whether every review since the node's start has found the room crowded.
+// StartedCrowded reports whether every review since the node's start has found the room crowded, or the invented counters of the
+// node's own partitions at half of the capacity or more.
 func (in *Inflow) StartedCrowded() bool { return !in.wasUncrowded.Load() }
 
 func (in *Inflow) turnedAway() int64 {

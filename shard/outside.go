@@ -24,7 +24,7 @@ import (
 // still finds capacity misses the units of that first call.
 
 // applyToCount applies an action in the table or outside it, and ignores the check's penalty. The first branch is the usual case,
-// in which no key counts outside the table.
+// in which no key of the check's rule counts outside the table.
 func (t *Table) applyToCount(action leaky.Action, c *leaky.Check, now int64, changed changeFunc) leaky.Result {
 	if isIdle := t.room.sketch.Idle() && !t.overflow.exist.Load(); isIdle || !t.mayCountOutside(action, c) {
 		res := t.applyToWords(action, c, now, changed)

@@ -11,10 +11,10 @@ import (
 // This file empties the counts of one-second periods early. A tally expires at a whole minute, so they would otherwise use
 // capacity for up to two minutes.
 //
-// Only the table that has begun such a count knows its end. It empties the count when it begins a later one, and reports that
-// like any change, so that the replica follows. A sweep also empties it, but reports nothing. So the replica of a table that has
-// fallen idle keeps the counts of its last three seconds until they expire. So does a table that has got them by a hand-over or
-// from a snapshot.
+// Only the table that has begun such a count knows its end. The table empties the count when it begins a later one, and reports
+// that like any change, so that the replica follows. A sweep also empties the count, but reports nothing. So the counts of the
+// last three seconds stay until they expire in the replica of a table that has fallen idle. They also stay in a table that has
+// got them by a hand-over or from a snapshot.
 
 // secondGrace is how long such a count outlives its second, for nodes whose wall clocks are behind.
 const secondGrace = int64(2 * time.Second)

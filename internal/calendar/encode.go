@@ -12,7 +12,7 @@ type encodedEntry struct {
 	Bucket  string          `json:"bucket"`
 	Own     string          `json:"own,omitempty"`
 	History []encodedChange `json:"history"`
-	key     Key
+	key     Key             // key only serves to sort the entries. It is not encoded.
 }
 
 type encodedChange struct {

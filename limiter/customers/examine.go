@@ -126,8 +126,8 @@ func (q *Question) searches(b *policy.Bucket) bool {
 	return b.Report && hasSubjects && !listsOthers && q.asks(b.Name)
 }
 
-// hidesApplications reports whether the account may have further counters beside this one, for the bearer tokens of applications,
-// which weir cannot list.
+// hidesApplications reports whether the account may have further counters beside this one. Those belong to the bearer tokens of
+// applications, and weir cannot list them.
 func (r *examiner) hidesApplications(c policy.Counter) bool {
 	isBearer := c.Key.Value(names.Credential) == policy.CredentialBearer
 	// A penalty can outlast the period that has a name.

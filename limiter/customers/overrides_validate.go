@@ -70,7 +70,8 @@ func (sv *Service) isMiscopied(ctx context.Context, o *Override) bool {
 	if o.Blocked || !isUntidy(o.Subject.Value) || len(sv.Overrides(o.Subject)) > 0 {
 		return false
 	}
-	found, _ := sv.Examine(ctx, Question{Subjects: []Subject{o.Subject}}) // After an error, it has no count.
+	// After an error, found is empty, so the subject seems to have no count.
+	found, _ := sv.Examine(ctx, Question{Subjects: []Subject{o.Subject}})
 	return !slices.ContainsFunc(found.Limits, func(s Standing) bool { return s.Used > 0 && len(s.Key) > 0 })
 }
 

@@ -135,8 +135,8 @@ func (r *logEntry) isOfOtherCount(c *leaky.Check) bool {
 	return c != nil && r.bucket != nil && countID(c) != countID(&r.check)
 }
 
-// countID identifies the count of a check in the log. It is the fingerprint, except that all periods under a minute get the same
-// ID. One busy key would otherwise fill the log with an entry for each second.
+// countID identifies the count of a check in the log. It is the fingerprint, except that all periods of one key share an ID if
+// they last under a minute. One busy key would otherwise fill the log with an entry for each second.
 func countID(c *leaky.Check) uint64 {
 	if c.Rule.IsSubMinutePeriod() {
 		return cmp.Or(c.Zoned.Fingerprint, c.Fingerprint)
@@ -144,8 +144,8 @@ func countID(c *leaky.Check) uint64 {
 	return c.Fingerprint
 }
 
-// begin resets a place of the page for a new entry, and returns its index. That is i unless it is negative, or else a free index,
-// or that of the oldest entry.
+// begin resets a place of the page for a new entry, and returns its index. It reuses the place i. If i is negative, it takes a
+// free place, or in a full page the place of the entry whose latest refusal is oldest.
 func (p *logPage) begin(i int, id uint64) int {
 	switch {
 	case i >= 0:

@@ -61,7 +61,8 @@ type Search struct {
 	Values []uint64 `json:"values"`
 
 	Caller uint64 `json:"caller,omitzero"` // Caller is the hash of a caller, an owner or an address.
-	Shadow bool   `json:"shadow,omitzero"` // Shadow selects the refusals that shadow mode has left out, instead of real ones.
+	// Shadow selects the refusals that limits in shadow mode would have made, instead of real ones.
+	Shadow bool `json:"shadow,omitzero"`
 }
 
 func (s Search) matches(r *logEntry) bool {

@@ -15,7 +15,7 @@ import (
 )
 
 // Customers returns up to limit subjects whose value contains the text, whatever its letter case and accents. It searches the
-// subjects with a name or an override, and others. Values that equal the text come first.
+// subjects that have a name or an override, and the subjects in the argument others. Values that equal the text come first.
 func (sv *Service) Customers(text string, limit int, others ...Subject) []Subject {
 	s := search{text: fold(text), limit: limit}
 	for known := range sv.engine.Names.All() {

@@ -184,7 +184,8 @@ func validateUsageQuery(p *policy.Policy, q UsageQuery) error {
 	if err := p.RequireAvailable(q.Bucket); err != nil {
 		return err
 	}
-	// Those namespaces may have the only reported buckets, and the list will say that it lacks them.
+	// The unavailable namespaces may have the only reported buckets. That is no error, because the list will say that it lacks
+	// them.
 	if q.Bucket == "" && p.UnavailableNamespaces() != nil {
 		return validateKeys(q.Subjects)
 	}

@@ -35,7 +35,7 @@ var bookCodec = query.Codec[calendar.Book]{
 
 const (
 	calendarsTimeout = time.Second
-	learnAttempts    = 3
+	learnAttempts    = 3 // learnAttempts is how often a starting node asks for calendars while no peer answers.
 )
 
 func (f *InForce) digest() string {
@@ -131,8 +131,8 @@ func (e *Engine) exchangeCalendars(ctx context.Context) (peers peerCalendars) {
 	return peers
 }
 
-// adopt reconciles the policy with the calendars of other nodes, and sends them its book if that has changed a history. next
-// returns a policy to replace the one in force, and may be nil. loaded says that the policy is new to the node.
+// adopt reconciles the policy with the calendars of other nodes, and sends them this node's book if that has changed a history.
+// next returns a replacement for the policy in force, and may be nil. loaded says that the policy is new to the node.
 func (e *Engine) adopt(ctx context.Context, peers peerCalendars, loaded bool, next func(*policy.Policy) *policy.Policy) {
 	edited := e.change(loaded, func(p *policy.Policy) *policy.Policy {
 		if next != nil {

@@ -10,7 +10,8 @@ import (
 	"weir/tests/kit/limitertest"
 )
 
-// lacksRecordsAfterLoss lets a node review the mark of a peer that had a record from that instant, and has saved a second later.
+// lacksRecordsAfterLoss lets a node review the loss record of a peer that had a record from that instant, and has saved a second
+// later.
 func lacksRecordsAfterLoss(n *limitertest.Nodes, e *engine.Engine, newest time.Time) string {
 	n.Clock.Advance(time.Minute)
 	e.NoteLostRecords(newest, newest.Add(time.Second))

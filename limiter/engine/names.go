@@ -7,7 +7,7 @@ package engine
 //   - A name that finds no capacity waits at its node, which looks at its count later. So does a removed name, at
 //     every node, because a take may have raced with the removal (names_waiting.go).
 //   - If a name with a count waits in vain, a record says that the list of its period is incomplete (names_gaps.go).
-//     So it does if a full node drops a reported count (names_drops.go), or has no capacity for one.
+//     A full node writes such a record, too, if it drops a reported count (names_drops.go), or has no capacity for one.
 //
 // A count can wrongly read 0, as during a split. [Engine.whyZerosMayBeFalse] says when that may be so.
 //
@@ -148,7 +148,7 @@ func (e *Engine) TidyNames(ctx context.Context) {
 		return
 	}
 	e.admitNames(ctx, e.waiting.list())
-	// The same names may then wait for hours, so the node rests after a long pass.
+	// During a disturbance, the same names may wait for hours. So the node rests after a long pass over them.
 	if e.isUnsettled() {
 		e.waiting.restsUntil = began.Add(min(20*time.Since(began), mergeTime))
 	}

@@ -70,8 +70,8 @@ func averageName(table records.Size) int {
 	return max((table.Bytes-table.Markers*marker)/max(table.Records, 1), 1)
 }
 
-// capacityForNames returns how many further names of the average size fit, if besides bytes are taken by something else. It can
-// be negative.
+// capacityForNames returns how many further names of the average size fit. besides is a number of bytes that must stay free for
+// something else. The result can be negative.
 func (e *Engine) capacityForNames(besides int) int {
 	set := e.Cluster.Records()
 	size := e.sizeOfNames()
@@ -90,7 +90,8 @@ func (e *Engine) capacityForCustomers() int {
 	known := e.Names.Len()
 	allowed := e.MostCustomers() - known
 	free := e.capacityForNames(2 * int(e.waiting.removedBytes.Load()))
-	// These fit even if every known customer needs a new name, so the lapsed names need not be counted.
+	// In this case, all allowed customers fit even if every known customer needs a new name. So the lapsed names need not be
+	// counted.
 	if allowed <= free-known {
 		return allowed
 	}

@@ -9,7 +9,8 @@ import (
 	"weir/ring"
 )
 
-// withFullNames runs a test on nodes a and b, while c is down and refunded strangers fill the names.
+// withFullNames runs a test on nodes a and b, while c is down and the names are full of invented keys whose requests were
+// refunded.
 func withFullNames(t *testing.T, test func(*testing.T, *crowd)) {
 	withReplicas(t, func(t *testing.T, c *crowd) {
 		c.CutOff("c")

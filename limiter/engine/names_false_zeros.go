@@ -15,7 +15,7 @@ import (
 // mergeTime is how long the counts of a member may take to arrive after it has returned.
 const mergeTime = 10 * time.Second
 
-// asker says who wants to rely on counts of 0. An operator accepts more risk than the node does by itself.
+// asker distinguishes the two users of counts of 0. An operator accepts more risk that a 0 is false than the node does by itself.
 type asker bool
 
 const (

@@ -86,8 +86,8 @@ type unusedNames struct {
 	whyUnsure string // whyUnsure says why a count of 0 may be false, or is "".
 }
 
-// findUnused reads all counts of the reported customers without an override, and returns the names of those who have used
-// nothing.
+// findUnused reads all counts of the reported customers without an override, and returns the names of the customers without any
+// usage.
 func (e *Engine) findUnused(ctx context.Context, who asker) (found unusedNames) {
 	if why := e.whyZerosMayBeFalse(ctx, who); why != "" {
 		return unusedNames{whyUnsure: why}
@@ -155,8 +155,9 @@ var errUnsettled = errors.New("counts may be on their way")
 
 // removeNames removes names on all nodes. Each node then reads their counts, and restores the names whose counts are no longer 0.
 //
-// A removed name takes more memory than a recorded one until a node has read its count. So all nodes read one part before the
-// next is removed. During a disturbance that would free nothing: a sweep then ends, and a purge continues without it.
+// A removed name takes more memory than a recorded one until a node has read its count. So the names are removed in parts, and
+// all nodes read the counts of one part before the next is removed. During a disturbance, that reading would free no memory. A
+// sweep then ends, and a purge removes the rest without reading.
 func (e *Engine) removeNames(ctx context.Context, who asker, keys []string) error {
 	for len(keys) > removalPart {
 		if err := e.removePart(ctx, keys[:removalPart]); err != nil {

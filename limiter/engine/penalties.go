@@ -17,7 +17,7 @@ func (e *Engine) PenaltyEnds(ctx context.Context, p *InForce, checks []leaky.Che
 
 // readPenalties calls found with the index of each check whose penalty lasts, and with its end.
 func (e *Engine) readPenalties(ctx context.Context, p *InForce, checks []leaky.Check, found func(i int, end time.Time)) {
-	const needsCapacity = false // Then only a penalty refuses, even on a full node.
+	const needsCapacity = false // Without needsCapacity, only a penalty refuses, even on a full node.
 	e.peekAtCostZero(ctx, p, checks, needsCapacity, func(i int, wait time.Duration) {
 		found(i, e.Now().Add(wait+time.Second-1).Truncate(time.Second).UTC())
 	})

@@ -54,7 +54,8 @@ func (e *Engine) newReader(ctx context.Context, wait time.Duration, backlogs ...
 	return r
 }
 
-// gather waits for a limited time until this node has the records of the other members, and returns what it still lacks.
+// gather waits for a limited time until this node has the records of the other members. The result describes the records that it
+// still lacks.
 func (e *Engine) gather(ctx context.Context, wait time.Duration, backlogs ...records.Backlog) records.Gathered {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()

@@ -57,7 +57,7 @@ type Requests struct {
 
 // Next appends an empty request to the list.
 func (r *Requests) Next() *Request {
-	r.List = slices.Grow(r.List, 1)[:len(r.List)+1] // The slot keeps the params map of an earlier request.
+	r.List = slices.Grow(r.List, 1)[:len(r.List)+1] // The element keeps the params map of an earlier request.
 	next := &r.List[len(r.List)-1]
 	next.Request, next.Err = policy.Request{}, nil
 	return next

@@ -56,7 +56,7 @@ func Decode(text []byte, into any) error {
 }
 
 // DecodeElement is [Decode] for an element of a long list. Most elements need none of our unmarshalers, so it first tries without
-// them. That saves about a seventh of the time of importing overrides.
+// them. That saves about a seventh of the time of importing overrides, as measured with both builds importing at the same time.
 func DecodeElement[T any](text []byte) (T, error) {
 	hasNull := bytes.Contains(text, []byte("null")) // Only decodeLimits reads a null limit correctly.
 	isShort := len(text) < MaxStrings

@@ -42,8 +42,8 @@ func (e Errors) Error() string {
 	return strings.Join(lines, "\n")
 }
 
-// suggest returns a remedy for an unknown name. It proposes the most similar known name, and returns otherwise if none is
-// similar.
+// suggest returns a remedy for an unknown name, which proposes the most similar known name. If no name is similar, the remedy is
+// the argument otherwise.
 func suggest(name string, known []string, otherwise string) string {
 	found := english.Closest(name, known)
 	if i := slices.IndexFunc(known, func(k string) bool { return strings.HasPrefix(k, name+"::") }); i >= 0 {

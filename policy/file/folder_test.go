@@ -112,7 +112,7 @@ func TestFileThatCannotBeReadSparesTheOthers(t *testing.T) {
 	}
 }
 
-// createSparse creates a file of zeros that takes no room on the disk.
+// createSparse creates a file of zeros that takes no space on the disk.
 func createSparse(path string, size int64) error {
 	if err := os.WriteFile(path, nil, 0o600); err != nil {
 		return err

@@ -5,6 +5,7 @@ import "strconv"
 // A field that is null, as Terraform prints an unset one, is absent. But a null key, counts, limit or route is an
 // error, and null in a response's body stays null.
 
+// kind is the type of a [value].
 type kind uint8
 
 const (
@@ -21,8 +22,8 @@ type value struct {
 	key    string // key is the value's name in its mapping, if it is in one.
 	line   int    // line is the line of the key, or that of the value if it has no key.
 	kind   kind
-	text   string // text is a scalar as it is written, without quotes. For the kind other, it describes the value.
-	quoted bool
+	text   string   // text is a scalar as it is written, without quotes. For the kind other, it describes the value.
+	quoted bool     // quoted is true if the scalar is written in quotes, or as a block.
 	values []*value // values has the entries of a mapping or the items of a list.
 	scalar any      // scalar is a string, bool, int64 or float64 in the files of domains. It is nil for other values.
 	isNull bool     // isNull is true if the value is written as null or ~, rather than left out.

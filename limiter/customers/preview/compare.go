@@ -18,7 +18,7 @@ import (
 // comparison adds up what a change does to counters, by comparing their limits in two worlds.
 type comparison struct {
 	*reader
-	next world // next is the world after the change. The reader has the one in force.
+	next world // next is the world after the change. The reader has the world in force.
 	// single means that the change concerns one customer, all of whose limits are of interest.
 	single bool
 

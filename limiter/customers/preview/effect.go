@@ -108,7 +108,7 @@ type Finding struct {
 	First []Flaw `json:"first"` // First has a few of the flaws, in the order of their texts.
 }
 
-// Flaw is what is wrong with one override.
+// Flaw describes the problem of one override.
 type Flaw struct {
 	Override string `json:"override"` // Override is a text such as `override "plan" of org=acme`.
 	Cause    string `json:"cause"`
@@ -125,7 +125,7 @@ func (f *Finding) Add(count int, flaws ...Flaw) {
 	}
 }
 
-// insert adds an element to a sorted list, and cuts the list to at most most elements.
+// insert adds an element to a sorted list, and then keeps only the first elements. most is their greatest number.
 func insert[T any](list []T, element T, most int, compare func(a, b T) int) []T {
 	at, _ := slices.BinarySearchFunc(list, element, compare)
 	if at >= most {

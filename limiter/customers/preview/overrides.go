@@ -207,8 +207,8 @@ func (c *comparison) rivalsIn(b *policy.Bucket) iter.Seq2[override.Subject, over
 	}
 }
 
-// warnOfUnreached reports the buckets that have the plan of an override, but not its subject in their keys. The text names
-// no subject, so those of a list repeat each other.
+// warnOfUnreached reports the buckets that have the plan of an override, but not its subject in their keys. The text names no
+// subject, so that the overrides of a list yield equal texts, which the effect shows only once.
 func warnOfUnreached(o *override.Override, buckets []*policy.Bucket, report func(string)) {
 	var unreached []string
 	for _, b := range buckets {

@@ -266,8 +266,8 @@ func untilOf(o *override.Override) string {
 	return " until " + utc(o.Until)
 }
 
-// warn reports each way in which an override competes with those of another part of a key. The texts name no
-// subject, so those of a list repeat each other.
+// warn reports each way in which an override competes with the overrides of another part of a key. The texts name no subject, so
+// that the overrides of a list yield equal texts, which the effect shows only once.
 func (p *Precedence) warn(o *override.Override, report func(string)) {
 	p.eachNeighbour(o, func(b *policy.Bucket, param string, theirs map[field]rivals) {
 		own, other := policy.PartOf(o.Subject.Param), policy.PartOf(param)

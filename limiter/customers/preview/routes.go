@@ -61,7 +61,7 @@ func (c *fileComparison) compareBuckets(before, after *policy.Route) {
 	for _, listed := range after.Buckets {
 		b := listed.Bucket
 		switch {
-		case c.isNew(b): // If it is enforced, it has a line of its own.
+		case c.isNew(b): // listBucketEdits gives a new bucket a line of its own, if it is enforced.
 			c.reviewKey(before, after, b)
 		case !lists(before, listed):
 			c.reviewKey(before, after, b)

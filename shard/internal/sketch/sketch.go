@@ -21,6 +21,7 @@ import (
 )
 
 const (
+	// maxGrids bounds the grids of all groups together. Units that would need a further grid are not counted.
 	maxGrids = 1024
 
 	// creditDivisor gives the credits their part of the memory, which is 1/creditDivisor.
@@ -118,8 +119,8 @@ func (s *Sketch) all() []*grid { return slices.Concat(slices.Collect(maps.Values
 // Count returns the units of a key that return after an instant. until is when they will have fallen to most, or 0 if they are no
 // higher already.
 //
-// The units include those that were counted under a lower limit. They leave out those of much higher limits, or a flood of high
-// costs would exhaust all small limits.
+// The units include those that were counted under a lower limit. They leave out the units of much higher limits, because a flood
+// of high costs would otherwise exhaust all small limits.
 func (s *Sketch) Count(class Class, key uint64, after, most int64) (units, until int64) {
 	for _, g := range s.load()[class.Group] {
 		if !g.countsFor(class, after) {

@@ -59,6 +59,7 @@ type creditTable struct {
 	// grids has the grids that exist, so that the credits of all others count as empty. [creditTable.setGrids] sets it.
 	grids atomic.Pointer[gridsByID]
 
+	// allocation makes the rows, when the first credit needs them.
 	allocation sync.Once
 	// rows is nil until the first credit.
 	rows atomic.Pointer[[]creditRow]
