@@ -108,32 +108,32 @@ groups:
         expr: weir_buckets_held > 0.8 * weir_bucket_capacity and weir_bucket_capacity > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} uses more than 80 % of its room for counts"
-          description: "When the room is full, the policy's on_full decides about requests that need a new count. Look for a flood of new keys, raise --max-buckets, or add a node unless there is a primary."
+          summary: "{{ $labels.instance }} uses more than 80 % of its capacity for counts"
+          description: "When the node is full, the policy's on_full decides about requests that need a new count. Look for a flood of new keys, raise --max-buckets, or add a node unless there is a primary."
       - alert: WeirRoomForAnonymousBucketsRunsOut
         expr: weir_anonymous_buckets_held > 0.4 * weir_bucket_capacity and weir_bucket_capacity > 0
         labels: {severity: warning}
         annotations:
-          summary: "callers without an account use more than 80 % of their room on {{ $labels.instance }}"
-          description: "Their counts of periods may use half of all room for counts, and so may their other counts. Beyond that new counts that were used once are dropped, and the policy's on_full decides about other new counts. Look for a flood of addresses or params."
+          summary: "callers without an account use more than 80 % of their capacity on {{ $labels.instance }}"
+          description: "Their counts of periods may use half of the capacity, and so may their other counts. Beyond that new counts that were used once are dropped, and the policy's on_full decides about other new counts. Look for a flood of addresses or params."
       - alert: WeirIsFull
         expr: rate(weir_full_total[5m]) > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has no room for new counts; on_full: {{ $labels.policy }}"
+          summary: "{{ $labels.instance }} has no capacity for new counts; on_full: {{ $labels.policy }}"
           description: "With estimate, new callers keep their limits, except in billed quotas, but a much larger flood refuses some wrongly. With admit, they pass uncounted. With refuse, they are refused. Look for a flood first: weir top --busiest lists the networks and callers with the most requests, and your API's access log has the route. Otherwise raise --max-buckets, which needs a restart, or add a node unless there is a primary."
       - alert: WeirEstimates
         expr: weir_estimate_bytes > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} estimates the counts of keys that had no room"
-          description: "They keep their limits. If a flood grows to several times what fills the node, real new callers get refused, and in a monthly limit even a slow flood adds up. Stop its source. Estimates end by themselves within one and a half windows; weir purge ends those of a day or more."
+          summary: "{{ $labels.instance }} has approximate counts for keys that found no capacity"
+          description: "They keep their limits. If a flood grows to several times what fills the node, real new callers get refused, and in a monthly limit even a slow flood adds up. Stop its source. Approximate counts end by themselves within one and a half windows; weir purge ends those of a day or more."
       - alert: WeirEstimatesRefuseWrongly
         expr: weir_estimate_inflated_ratio >= 0.01 or weir_estimate_forgotten_refunds > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} refuses real callers by estimates that are too high"
-          description: "A flood is filling its estimates, so new callers are refused early, or their refunds are forgotten. weir status says how many. Stop the source: weir top --busiest lists the networks and callers with the most requests. Then weir purge ends the estimates of a day or more; shorter ones end by themselves. If there is no flood, add memory."
+          summary: "{{ $labels.instance }} refuses real callers by approximate counts that are too high"
+          description: "A flood is raising its approximate counts, so new callers are refused early, or their refunds are forgotten. weir status says how many. Stop the source: weir top --busiest lists the networks and callers with the most requests. Then weir purge ends the approximate counts of a day or more; shorter ones end by themselves. If there is no flood, add memory."
       - alert: WeirPoliciesDiffer
         expr: weir_policy_drift > 0
         for: 10m
@@ -213,7 +213,7 @@ groups:
         annotations:
           summary: "the bucket {{ $labels.bucket }} refuses {{ $value | humanizePercentage }} of its requests after a change of the policy"
           description: "weir status says when the policy changed, and weir why --bucket shows who is refused. If you did not intend this, put the old file back on all nodes, or give the bucket enforce: false. The alert ends half an hour after the change, even if the refusals go on."
-      # The alerts below last until the fault is mended. weir status and the status page name the cause.
+      # The alerts below last until the fault is fixed. weir status and the status page name the cause.
       - alert: WeirNodeIsAlone
         expr: weir_fault{kind="alone"} == 1
         labels: {severity: critical}
@@ -232,13 +232,13 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} decides partitions without their earlier counts"
-          description: "Their quotas began anew. weir status shows when, and which share. Restart the missing nodes with their snapshots, and the counts add up. If they are gone for good, run weir dismiss."
+          description: "Their quotas started again from 0. weir status shows when, and which share. Restart the missing nodes with their snapshots, and the counts add up. If they are gone for good, run weir dismiss."
       - alert: WeirQuotaWasReplaced
         expr: weir_fault{kind="replaced_quota"} == 1
         labels: {severity: warning}
         annotations:
           summary: "an edit of the policy has given a running quota a new name, key or length at {{ $labels.instance }}"
-          description: "All its customers have begun anew. weir status names the old quota. Change the policy back, and the counts return. If you have intended the edit, run weir dismiss."
+          description: "All its customers have started again from 0. weir status names the old quota. Change the policy back, and the counts return. If you have intended the edit, run weir dismiss."
       - alert: WeirPartitionsHaveNoHolder
         expr: weir_fault{kind="unheld"} == 1
         labels: {severity: critical}
@@ -249,7 +249,7 @@ groups:
         expr: weir_fault{kind="full"} == 1
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} drops new counts, or has little or no room for them"
+          summary: "{{ $labels.instance }} drops new counts, or has little or no capacity for them"
           description: "weir status names the remedy. If a member is or was missing, the counts may be those of real customers, so bring it back and keep them. Only after a flood of invented keys, weir purge removes their counts. Otherwise first add a node, unless there is a primary; then raise --max-buckets."
       - alert: WeirCannotSpareANode
         expr: weir_fault{kind="no_headroom"} == 1
@@ -257,7 +257,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} would be full or nearly full without one of the other weir nodes"
-          description: "A restart or a failure drops no counts by itself. But while a node is down, new callers may get only an estimate, new customers may go unbilled, and many of them would displace counts that were used only once. Look for a flood of invented keys. If there is none, first add a node, unless there is a primary. Then add memory or raise --max-buckets, which needs a restart."
+          description: "A restart or a failure drops no counts by itself. But while a node is down, new callers may get only an approximate count, new customers may go unbilled, and many of them would displace counts that were used only once. Look for a flood of invented keys. If there is none, first add a node, unless there is a primary. Then add memory or raise --max-buckets, which needs a restart."
       - alert: WeirPolicyWasRefused
         expr: weir_fault{kind="policy"} == 1
         labels: {severity: warning}
