@@ -12,7 +12,7 @@ import (
 
 // All rules of the oracle have three units per second.
 const (
-	secondCount = int64(time.Second)
+	second = int64(time.Second)
 	limit       = int64(3)
 	interval    = int64(333_333_333) // ns in which a unit of the count drains
 	burst       = int64(999_999_999)
@@ -44,7 +44,7 @@ func (o oracle) state(key uint64, now int64) (spent, left int64) {
 	if kindOf(key) == leaky.Bucket {
 		return min(e.end-now, burst), min(e.end-now, burst)
 	}
-	return e.count, min(e.end-now, secondCount)
+	return e.count, min(e.end-now, second)
 }
 
 func (o oracle) peek(key uint64, now, cost int64) leaky.Result {
@@ -90,13 +90,13 @@ func (o oracle) take(key uint64, now, cost int64) leaky.Result {
 		res.Remaining -= cost
 	case leaky.Quota:
 		if left == 0 {
-			e, left = entry{end: now + secondCount}, secondCount
+			e, left = entry{end: now + second}, second
 		}
 		e.count += cost
 		res.Remaining = limit - e.count
 	case leaky.Lockout:
-		e = entry{end: max(e.end, now+secondCount), count: min(spent+cost, limit)}
-		left = secondCount // the latest failure counts for all of it
+		e = entry{end: max(e.end, now+second), count: min(spent+cost, limit)}
+		left = second // the latest failure counts for all of it
 		res.Remaining = limit - e.count
 		if !res.Allowed {
 			res.RetryAfter = time.Duration(left)
@@ -148,7 +148,7 @@ func TestTableEqualsMapThatKeepsAllWords(t *testing.T) {
 		keys := rapid.SampledFrom([]uint64{3, 12, 300}).Draw(rt, "keys")
 		for range rapid.IntRange(1, 300).Draw(rt, "steps") {
 			now += tick * rapid.OneOf(rapid.Just(int64(0)), rapid.Int64Range(0, 100_000),
-				rapid.Int64Range(0, secondCount/tick)).Draw(rt, "step")
+				rapid.Int64Range(0, second/tick)).Draw(rt, "step")
 			key := rapid.Uint64Range(1, keys).Draw(rt, "key")
 			kind := kindOf(key)
 			cost := rapid.Int64Range(0, limit+1).Draw(rt, "cost")
@@ -167,7 +167,7 @@ func TestTableEqualsMapThatKeepsAllWords(t *testing.T) {
 				model.refund(key, now, cost)
 			case "merge":
 				// Up to two seconds ahead, though no count may refuse for longer than one.
-				e := entry{end: now + tick*rapid.Int64Range(-secondCount/tick, 2*secondCount/tick).Draw(rt, "end")}
+				e := entry{end: now + tick*rapid.Int64Range(-second/tick, 2*second/tick).Draw(rt, "end")}
 				if kind != leaky.Bucket {
 					e.count = rapid.Int64Range(1, limit).Draw(rt, "count")
 				}

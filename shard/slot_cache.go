@@ -63,7 +63,7 @@ func (r *slotRow) verifyCachedSlots() {
 	for slot, cached := range r.cached {
 		stored := r.get(firstWord(int64(slot)))
 		if max(cached, r.now) != max(stored, r.now) {
-			panic(fmt.Sprintf("shard: seat %d has the word %d, but the cache has %d", slot, stored, cached))
+			panic(fmt.Sprintf("shard: slot %d has the word %d, but the cache has %d", slot, stored, cached))
 		}
 	}
 }

@@ -67,7 +67,7 @@ func TestContendedKeysAdmitExactlyTheLimitAcrossRebuilds(t *testing.T) {
 	if n := table.Len(); n >= workers*rounds {
 		t.Errorf("%d words are left: no rebuild dropped any", n)
 	}
-	table.Rebuild(t0 + secondCount)
+	table.Rebuild(t0 + second)
 	if n := table.Len(); n != 3 {
 		t.Errorf("%d words live, want the three contended ones", n)
 	}
@@ -87,7 +87,7 @@ func TestRebuildsByInsertionKeepWhatLives(t *testing.T) {
 		t.Fatalf("%d words: no rebuild dropped any", n)
 	}
 	for key := range uint64(100) {
-		if table.Peek(&leaky.Check{Fingerprint: key + 1, Rule: long, Cost: 1}, t0+secondCount).Allowed {
+		if table.Peek(&leaky.Check{Fingerprint: key + 1, Rule: long, Cost: 1}, t0+second).Allowed {
 			t.Fatalf("key %d was forgotten", key+1)
 		}
 	}
@@ -100,11 +100,11 @@ func TestPeekKeepsTheWord(t *testing.T) {
 			t.Fatal(err)
 		}
 		// Two of four units are spent: half of the drain time, or a count of two.
-		want := leaky.Word([]int64{t0 + 4*secondCount, t0 + 8*secondCount + 2, t0 + 8*secondCount + 2}[i])
+		want := leaky.Word([]int64{t0 + 4*second, t0 + 8*second + 2, t0 + 8*second + 2}[i])
 		table := shard.NewTable(shard.NewRoom(0))
 		table.Take(&leaky.Check{Fingerprint: 1, Rule: r, Cost: 2}, t0)
 		for _, cost := range []int64{0, 1, 2, 3, 4, 5, -1} {
-			for _, now := range []int64{t0 - secondCount, t0, t0 + 3*secondCount, t0 + 9*secondCount} {
+			for _, now := range []int64{t0 - second, t0, t0 + 3*second, t0 + 9*second} {
 				table.Peek(&leaky.Check{Fingerprint: 1, Rule: r, Cost: cost}, now)
 			}
 		}
@@ -118,7 +118,7 @@ func TestPeekKeepsTheWord(t *testing.T) {
 
 func TestMergeIgnoresExpiredWords(t *testing.T) {
 	table := shard.NewTable(shard.NewRoom(0))
-	for key, word := range []leaky.Word{0, 1, leaky.Word(t0 - secondCount), leaky.Word(t0 - 1), leaky.Word(t0)} {
+	for key, word := range []leaky.Word{0, 1, leaky.Word(t0 - second), leaky.Word(t0 - 1), leaky.Word(t0)} {
 		table.Merge(uint64(key+1), word, t0)
 	}
 	if n := table.Len(); n != 0 {

@@ -104,7 +104,7 @@ func TestTableEqualsMapWithMutex(t *testing.T) {
 				keys := rapid.SampledFrom([]uint64{2, 40, 400}).Draw(rt, "keys")
 				for range rapid.IntRange(1, 600).Draw(rt, "steps") {
 					now += rapid.OneOf(rapid.Just(int64(0)), rapid.Int64Range(0, 2_000_000),
-						rapid.Int64Range(0, secondCount/4)).Draw(rt, "step")
+						rapid.Int64Range(0, second/4)).Draw(rt, "step")
 					n := rapid.Uint64Range(0, keys).Draw(rt, "key")
 					kind := leaky.Kind(n % 4)
 					c := leaky.Check{Fingerprint: fingerprint(n), Rule: rules[kind], Cost: rapid.Int64Range(0, 4).Draw(rt, "cost")}
@@ -121,7 +121,7 @@ func TestTableEqualsMapWithMutex(t *testing.T) {
 						table.Refund(&c, now)
 						twin.Refund(&c, now)
 					case "merge", "set":
-						word := leaky.Word((now + rapid.Int64Range(-secondCount, 2*secondCount).Draw(rt, "end")) / 1000 * 1000)
+						word := leaky.Word((now + rapid.Int64Range(-second, 2*second).Draw(rt, "end")) / 1000 * 1000)
 						if kind != leaky.Bucket {
 							word += leaky.Word(rapid.Int64Range(1, 3).Draw(rt, "count"))
 						}

@@ -29,7 +29,7 @@ const (
 	maxBits = 49
 )
 
-var errMalformed = errors.New("malformed sheet")
+var errMalformed = errors.New("malformed grid")
 
 // TakeChanged reports whether a grid has counted or given back units since the last call.
 func (s *Sketch) TakeChanged() (changed bool) {
