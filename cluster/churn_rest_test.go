@@ -84,7 +84,7 @@ func lagging(nodes []*Cluster) string {
 	const unreplicated = 150 * time.Millisecond // a beat, and the time until a batch is acknowledged
 	for _, n := range nodes {
 		if lag := n.Replication().Lag; lag > unreplicated {
-			return fmt.Sprintf("the backups of %s lag by %s", n.self.Name, lag)
+			return fmt.Sprintf("the replicas of %s lag by %s", n.self.Name, lag)
 		}
 	}
 	return ""

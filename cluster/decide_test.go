@@ -236,7 +236,7 @@ func TestDegradedDecisionsNameTheirCulprit(t *testing.T) {
 		log.Reset()
 		w.net.Crash(hostOf("n2"))
 		w.net.Crash(hostOf("n3"))
-		same(t, "without owner and backup", show(a.Decide(t.Context(), far, take)), "degraded")
+		same(t, "without owner and replica", show(a.Decide(t.Context(), far, take)), "degraded")
 		synctest.Wait()
 		for _, line := range []string{
 			`level=WARN msg="decisions are degraded: no node could decide, so the policy's on_unreachable applied" node=n2 reason=unavailable error="rpc: n2: unavailable: `,

@@ -32,7 +32,7 @@ func TestReplicaTakesOverAfterCrash(t *testing.T) {
 		next  string
 		took  time.Duration // of the first call
 	}{
-		{"through the backup", []string{"n1", "n2"}, both, 70 * time.Millisecond, "+6 degraded", "+5", 0},
+		{"through the replica", []string{"n1", "n2"}, both, 70 * time.Millisecond, "+6 degraded", "+5", 0},
 		{"through a third node", []string{"n1", "n2", "n3"}, three, 70 * time.Millisecond, "+6 degraded", "+5", 2 * hop},
 		// The replica does not know of units taken since the last beat.
 		{"at once", []string{"n1", "n2"}, both, 0, "+8 degraded", "+7", 0},
@@ -61,7 +61,7 @@ func TestReplicaTakesOverAfterCrash(t *testing.T) {
 				same(t, "the next", show(a.Decide(t.Context(), far, takeAlone)), c.next)
 				same(t, "time of it", time.Since(began), c.took)
 				same(t, "why", degraded(a), "failover=1")
-				same(t, "decided by a backup", a.Stats().Replica.Load(), 2)
+				same(t, "decided by a replica", a.Stats().Replica.Load(), 2)
 				same(t, "taken over", replica.Stats().TakenOver.Load(), 1)
 				same(t, "the circuit is open", a.Circuit("n2"), true)
 			})
@@ -88,7 +88,7 @@ func TestReplicaTakesOverWhenViewShowsCrash(t *testing.T) {
 		same(t, "taken over", a.Stats().TakenOver.Load(), int64(view(both).Owned("n2")))
 		same(t, "after", show(a.Decide(t.Context(), far, take)), "+7")
 		same(t, "degraded", degraded(a), "")
-		same(t, "backups", a.Stats().Replica.Load(), 0)
+		same(t, "replicas", a.Stats().Replica.Load(), 0)
 	})
 }
 
@@ -135,7 +135,7 @@ func TestTwoHoldersMergeAfterCut(t *testing.T) {
 		left  int    // after the merge
 	}{
 		// n2 gives way before the delayed call arrives. The five units that it has admitted count.
-		{"its backup is back first", "n3", 15},
+		{"its replica is back first", "n3", 15},
 		// The delayed call arrives first, and counts too.
 		{"the calling node is back first", "n1", 14},
 	} {

@@ -70,7 +70,7 @@ func TestLossEndsWithItsPeriodsOrWhenDismissed(t *testing.T) {
 		dismissed, unreached := f.nodes["n2"].Dismiss(t.Context())
 		same(t, "dismissed and unreached", [2]int{dismissed, unreached}, [2]int{lost, 0})
 		f.kill("n1")
-		same(t, "the backups know", f.loss(), Loss{})
+		same(t, "the replicas know", f.loss(), Loss{})
 	})
 	withFleet(t, 3, func(t *testing.T, f *fleet) {
 		f.end = time.Now()

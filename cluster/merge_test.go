@@ -38,7 +38,7 @@ func TestRefundsAndResetsOfEveryKindLast(t *testing.T) {
 			f.kill("n3")
 			f.up("n3")
 		},
-		"after a kill that the backups know less of than the disk": func(f *fleet, correct func()) {
+		"after a kill that the replicas know less of than the disk": func(f *fleet, correct func()) {
 			f.ask("n3", leaky.Take, f.orgs(leaky.Bucket, 100), 1)
 			f.save("n3")
 			f.crash(f.nodes["n3"])

@@ -25,7 +25,7 @@ func TestRefundSurvivesCrash(t *testing.T) {
 		took time.Duration
 	}{
 		{"through the owner", 1, 2 * hop},
-		{"through the backup", 2, 4 * hop},
+		{"through the replica", 2, 4 * hop},
 		{"through a third node", 0, 4 * hop},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -44,7 +44,7 @@ func TestRefundSurvivesCrash(t *testing.T) {
 				same(t, "time of it", time.Since(began), c.took)
 				w.net.Crash(hostOf("n2"))
 				synctest.Wait()
-				same(t, "at the backup", show(nodes[0].Decide(t.Context(), one(check(p, 1, r)), take)), "+6 degraded")
+				same(t, "at the replica", show(nodes[0].Decide(t.Context(), one(check(p, 1, r)), take)), "+6 degraded")
 				same(t, "and then", show(nodes[2].Decide(t.Context(), one(check(p, 1, r)), take)), "+5")
 			})
 		})
@@ -159,7 +159,7 @@ func TestRefundIsNotRepeatedAfterCrash(t *testing.T) {
 		then    string
 		crashes time.Duration
 	}{
-		{"a part, known to the backup", leaky.Refund, 3, "degraded", "+6 degraded", 5 * hop / 2},
+		{"a part, known to the replica", leaky.Refund, 3, "degraded", "+6 degraded", 5 * hop / 2},
 		{"a part, known to no other node", leaky.Refund, 3, "degraded", "+3 degraded", hop / 2},
 		{"all", leaky.Refund, 9, "degraded", "+8 degraded", 5 * hop / 2},
 		{"a reset", leaky.Reset, 1, "+9 degraded", "+8", 5 * hop / 2}, // a reset may be repeated

@@ -39,7 +39,7 @@ func TestRetireEndsWithContext(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if err := b.Retire(ctx); err == nil {
-			t.Error("Retire succeeds though the backup lacks a word")
+			t.Error("Retire succeeds though the replica lacks a word")
 		}
 	})
 }

@@ -53,7 +53,7 @@ func TestSlotBelongsToItsTicket(t *testing.T) {
 		}
 		w.net.Crash(hostOf("n2"))
 		synctest.Wait()
-		same(t, "the backup knows of the release", act(t, nodes[0], leaky.Take, slot(t, p, 1, 4)), "+0 degraded")
+		same(t, "the replica knows of the release", act(t, nodes[0], leaky.Take, slot(t, p, 1, 4)), "+0 degraded")
 		same(t, "wait", nodes[0].Decide(t.Context(), one(slot(t, p, 1, 5)), take)[0].Results[0].RetryAfter, time.Second)
 	})
 }
@@ -100,7 +100,7 @@ func TestReleaseWaitsOnlyIfItsSlotWasCopied(t *testing.T) {
 				same(t, "time of it", time.Since(began), c.took)
 				w.net.Crash(hostOf("n2"))
 				synctest.Wait()
-				same(t, "at the backup", act(t, nodes[0], leaky.Peek, slot(t, p, 2, 2)), "+2 degraded")
+				same(t, "at the replica", act(t, nodes[0], leaky.Peek, slot(t, p, 2, 2)), "+2 degraded")
 			})
 		})
 	}

@@ -29,7 +29,7 @@ func TestChangedWindow(t *testing.T) {
 				now[0][0].Former = leaky.Former{Fingerprint: 2, Window: c.before}
 				same(t, "before", show(owner.Decide(t.Context(), before, take)), "+1")
 				same(t, "before", show(owner.Decide(t.Context(), before, take)), "+0")
-				same(t, "through the backup", show(replica.Decide(t.Context(), now, peek)), "-0")
+				same(t, "through the replica", show(replica.Decide(t.Context(), now, peek)), "-0")
 				same(t, "through the owner", show(owner.Decide(t.Context(), now, take)), "-0")
 				same(t, "the former bucket", show(owner.Decide(t.Context(), before, peek)), "+2")
 				asked := owner

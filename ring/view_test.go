@@ -131,7 +131,7 @@ func TestReplicaIsNextOwner(t *testing.T) {
 			after := holders(ring.NewView(active(rest...)))
 			for p := range v {
 				if v[p][0] == gone && v[p][1] != after[p][0] {
-					t.Fatalf("%d members: %s is gone, partition %d goes to %s, its backup is %s", n, gone, p, after[p][0], v[p][1])
+					t.Fatalf("%d members: %s is gone, partition %d goes to %s, its replica is %s", n, gone, p, after[p][0], v[p][1])
 				}
 				if v[p][0] == v[p][1] {
 					t.Fatalf("%d members: %s backs itself up", n, v[p][0])

@@ -71,7 +71,7 @@ func TestZonesSpreadReplicas(t *testing.T) {
 			replicated = append(replicated, v.ReplicasAt(m.Name))
 		}
 		if got := fmt.Sprint(replicated); got != want {
-			t.Errorf("%s: the members back up %s partitions, want %s", letters, got, want)
+			t.Errorf("%s: the members are the replicas of %s partitions, want %s", letters, got, want)
 		}
 		if w := ring.NewView(v.Members()); holders(w) != holders(v) || w.Digest() != v.Digest() {
 			t.Errorf("%s: NewView and WithZones differ", letters)
@@ -96,10 +96,10 @@ func TestZonesMoveLittleWhenMembersChange(t *testing.T) {
 		}
 	}
 	if moved != 58 || inherited != 58 {
-		t.Errorf("of %d moved backups, %d own their partition after the loss of zone a; want 58 of 58", moved, inherited)
+		t.Errorf("of %d moved replicas, %d own their partition after the loss of zone a; want 58 of 58", moved, inherited)
 	}
 	if needless != 0 {
-		t.Errorf("a join moves %d partitions or backups between other members", needless)
+		t.Errorf("a join moves %d partitions or replicas between other members", needless)
 	}
 }
 
@@ -108,7 +108,7 @@ func TestOnlyActiveMembersBackUpOtherZones(t *testing.T) {
 	members[2].State, members[3].State = ring.Failed, ring.Joining
 	v := ring.NewView(members).Without([]string{"n5"})
 	if holders(v) != holders(numbered(2)) {
-		t.Error("members that own nothing change the backups")
+		t.Error("members that own nothing change the replicas")
 	}
 }
 

@@ -41,7 +41,7 @@ func (w *world) check(n *node) {
 			}
 		}
 		if replicas > 1 {
-			w.fault("partition %d has %d backups", i, replicas)
+			w.fault("partition %d has %d replicas", i, replicas)
 		}
 	}
 }
@@ -187,14 +187,14 @@ func (w *world) unrest() string {
 			case p.role == roleReplica:
 				replicas++
 				if replica != n.id {
-					return fmt.Sprintf("%s is the backup of partition %d, but %s should be", n.id.Name, i, replica.Name)
+					return fmt.Sprintf("%s is the replica of partition %d, but %s should be", n.id.Name, i, replica.Name)
 				}
 			case p.role != roleNone:
 				return fmt.Sprintf("%s has role %d for partition %d (merging %v), whose holder is %v", n.id.Name, p.role, i, p.copy.merging.exists(), p.holder)
 			}
 		}
 		if holders != 1 || replicas != min(1, alive-1) {
-			return fmt.Sprintf("partition %d has %d holders and %d backups", i, holders, replicas)
+			return fmt.Sprintf("partition %d has %d holders and %d replicas", i, holders, replicas)
 		}
 	}
 	return ""

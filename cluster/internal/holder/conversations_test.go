@@ -26,7 +26,7 @@ type conversation struct {
 func recordCluster(t *testing.T, others ...string) *conversation {
 	c := &conversation{harness: newCluster(t, others...), roles: map[string]role{"A": roleHolder, "B": roleReplica}}
 	c.began = c.now
-	c.text.WriteString("# A is the holder in epoch 1, and B its backup. Heartbeats and messages to stopped nodes are left out.\n")
+	c.text.WriteString("# A is the holder in epoch 1, and B its replica. Heartbeats and messages to stopped nodes are left out.\n")
 	c.lose = func(m packet) bool {
 		c.noteRoles()
 		if AboutPartition(&m.Message) {
@@ -50,7 +50,7 @@ func details(m *rpc.Message) string {
 	add(!m.Node.IsZero(), "the holder is "+m.Node.Name)
 	add(len(m.Words) > 0, fmt.Sprint("words: ", len(m.Words)))
 	add(has(update, flagNewCopy), "begin a new copy")
-	add(has(update, flagReplica) || has(currentHolder, flagReplica), "you are the backup")
+	add(has(update, flagReplica) || has(currentHolder, flagReplica), "you are the replica")
 	add(has(updateReceived, flagWantsLease), "I am the owner")
 	add(has(mergeReceived, flagLast), "merged")
 	if m.Kind == statusReply {
@@ -93,10 +93,10 @@ func (c *conversation) compareWith(file string) {
 
 func TestConversationOfAHandover(t *testing.T) {
 	c := recordCluster(t, "B", "C")
-	c.explain("A decides a call, and sends the change to its backup.")
+	c.explain("A decides a call, and sends the change to its replica.")
 	c.take("A", 1, 3)
 	c.run(Beat)
-	c.explain("A's view makes C the owner. A revokes B before C becomes the backup. C ignores the offer for now.")
+	c.explain("A's view makes C the owner. A revokes B before C becomes the replica. C ignores the offer for now.")
 	c.view("A", "C", "A", "B")
 	c.run(Beat)
 	c.explain("C's view agrees. The grant may have been under way for long, so C asks before it decides.")
@@ -110,13 +110,13 @@ func TestConversationOfAHandover(t *testing.T) {
 
 func TestConversationOfACrash(t *testing.T) {
 	c := recordCluster(t, "B", "C")
-	c.explain("A admits 3 units, and sends them to its backup.")
+	c.explain("A admits 3 units, and sends them to its replica.")
 	c.take("A", 1, 3)
 	c.run(Beat)
 	c.explain("A admits 2 more, and crashes with them. When A is silent, a failed call makes B take over without a message.")
 	c.take("A", 1, 2)
 	c.failOver("A", "B")
-	c.explain("The view drops A, and B builds a backup. B has skipped epoch 2, which a grant of A may have used.")
+	c.explain("The view drops A, and B builds a replica. B has skipped epoch 2, which a grant of A may have used.")
 	c.views("B", "C")
 	c.run(200 * time.Millisecond)
 	c.compareWith("crash.txt")
@@ -125,7 +125,7 @@ func TestConversationOfACrash(t *testing.T) {
 
 func TestConversationOfAPause(t *testing.T) {
 	c := recordCluster(t, "B", "C")
-	c.explain("A stands still for 200 ms. Its next call waits until the backup says that it has not taken over.")
+	c.explain("A stands still for 200 ms. Its next call waits until the replica says that it has not taken over.")
 	c.nodes["A"].down = true
 	c.run(200 * time.Millisecond)
 	c.nodes["A"].down = false
@@ -138,7 +138,7 @@ func TestConversationOfAPause(t *testing.T) {
 	c.explain("A resumes, asks, and steps down. It offers the version of its copy, and then sends the copy, which B merges.")
 	c.nodes["A"].down = false
 	expect(t, "second call", c.call("A", Call{}), Route{Action: Forward, To: id("B")})
-	c.explain("A is still the owner. It becomes the backup, and gets the lease back half a second after the takeover.")
+	c.explain("A is still the owner. It becomes the replica, and gets the lease back half a second after the takeover.")
 	c.run(holdOff)
 	c.compareWith("pause.txt")
 	expect(t, "units", c.units("A", 1), 3)
@@ -153,7 +153,7 @@ func TestConversationOfASurvey(t *testing.T) {
 	c.nodes["A"].down = true
 	c.nodes["B"].down = true
 	c.run(600 * time.Millisecond)
-	c.explain("The view drops A and B. All living nodes answer, so C opens the partition without its counts, and builds a backup.")
+	c.explain("The view drops A and B. All living nodes answer, so C opens the partition without its counts, and builds a replica.")
 	c.views("C", "D")
 	c.run(200 * time.Millisecond)
 	c.compareWith("survey.txt")

@@ -70,7 +70,7 @@ func TestOnlyTheNewReplicaTakesOver(t *testing.T) {
 	}
 	h.views("A", "C", "B")
 	h.run(60 * time.Millisecond)
-	h.expectRoles("C is the backup, unknown to A", "A", 1, "C")
+	h.expectRoles("C is the replica, unknown to A", "A", 1, "C")
 	h.nodes["A"].down = true
 	h.lose = nil
 	h.run(150 * time.Millisecond)
@@ -137,7 +137,7 @@ func TestNewReplicaIgnoresEarlierFailures(t *testing.T) {
 	expect(t, "call at C", h.route("C", c).Action, Wait)
 	h.views("A", "C", "B")
 	h.run(100 * time.Millisecond)
-	h.expectRoles("C is the backup of A", "A", 1, "C")
+	h.expectRoles("C is the replica of A", "A", 1, "C")
 }
 
 // A node that is about to stop leaves its partitions to its replicas. It sends nothing without need,

@@ -14,7 +14,7 @@ func TestHolderKeepsThePartitionOfAnUnreachableOwner(t *testing.T) {
 	h.take("A", 1, 5)
 	h.run(3500 * time.Millisecond)
 	expect(t, "A is the holder", h.holds("A"), true)
-	expect(t, "backup of A", h.nodes["A"].p.lease.replica.to, id("C"))
+	expect(t, "replica of A", h.nodes["A"].p.lease.replica.to, id("C"))
 	h.lose = nil
 	h.run(time.Second)
 	expect(t, "B is the holder", h.holds("B"), true)

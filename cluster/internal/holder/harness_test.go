@@ -263,7 +263,7 @@ func (h *harness) expectRoles(what, holder string, epoch uint64, replica string)
 			h.t.Errorf("%s: epoch %d, want %d", what, n.p.epoch, epoch)
 		}
 		if isReplica := n.p.role == roleReplica; isReplica != (name == replica) {
-			h.t.Errorf("%s: %s is the backup: %v, want only %s", what, name, isReplica, replica)
+			h.t.Errorf("%s: %s is the replica: %v, want only %s", what, name, isReplica, replica)
 		}
 	}
 }

@@ -20,7 +20,7 @@ func (n *probe) completesCopyAt(next, old string) *probe {
 }
 
 func TestOnlyTheAnswerToTheLatestRevocationAllowsANewReplica(t *testing.T) {
-	a := copyingA(t).gets("B", replicaRevoked, 1, 0).isAnswered("C", updateReceived).sends("revokeBackup to B")
+	a := copyingA(t).gets("B", replicaRevoked, 1, 0).isAnswered("C", updateReceived).sends("revokeReplica to B")
 	a.gets("B", replicaRevoked, 1, a.p.number-1).sends("")
 	a.isAnswered("B", replicaRevoked).sends("update to C")
 }
@@ -51,7 +51,7 @@ func TestMissingCopyIsBuiltAnew(t *testing.T) {
 func TestUnreachableNodeDoesNotHoldUpTheNextReplica(t *testing.T) {
 	a := copyingA(t).isAnswered("C", updateReceived).isAnswered("B", replicaRevoked)
 	a.misses("C").waits(unreachableAfter)
-	expect(t, "the next backup", a.p.lease.next.to, id("B"))
+	expect(t, "the next replica", a.p.lease.next.to, id("B"))
 }
 
 func TestOldCopyStaysUntilAnotherDiskMayHaveTheNewOne(t *testing.T) {

@@ -69,7 +69,7 @@ func TestNewHolderMergesItsLocalDecisions(t *testing.T) {
 	h.view("B", "B", "C")
 	h.view("C", "B", "C")
 	h.run(500 * time.Millisecond)
-	h.expectRoles("C is the backup", "B", 3, "C")
+	h.expectRoles("C is the replica", "B", 3, "C")
 	expect(t, "units at C", h.units("C", 1), 5)
 	expect(t, "units at C", h.units("C", 2), 1)
 	expect(t, "B has no local decisions", h.nodes["B"].p.local == nil, true)
@@ -108,7 +108,7 @@ func TestSnapshotsAreMerged(t *testing.T) {
 	h.run(time.Second)
 	h.expectRoles("A is the holder", "A", 1, "B")
 	expect(t, "units at A, with the snapshot of B", h.units("A", 1), 8)
-	expect(t, "units at the backup", h.units("B", 1), 8)
+	expect(t, "units at the replica", h.units("B", 1), 8)
 }
 
 func TestSnapshotOfAnyNodeReachesTheHolder(t *testing.T) {

@@ -38,7 +38,7 @@ func TestLateUpdateDoesNotUndoARefund(t *testing.T) {
 	a.Apply(leaky.Refund, checkOf(1, 9), h.now)
 	h.hold = nil
 	h.run(200 * time.Millisecond)
-	expect(t, "the backup has the refund", a.ReplicaHas(1), true)
+	expect(t, "the replica has the refund", a.ReplicaHas(1), true)
 	h.deliverHeld()
 	expect(t, "units at B", h.units("B", 1), 0)
 	h.take("A", 2, 9)
@@ -171,7 +171,7 @@ func TestAcknowledgementCountsForOneUpdate(t *testing.T) {
 	h.hold = nil
 	h.receive(m)
 	expect(t, "admitted, after the acknowledgement", a.Status(h.now).Admitted, 2)
-	expect(t, "the backup has all changes", a.ReplicaHas(1), false)
+	expect(t, "the replica has all changes", a.ReplicaHas(1), false)
 	h.run(100 * time.Millisecond)
 	expect(t, "admitted", a.Status(h.now).Admitted, 0)
 	h.receive(m) // twice

@@ -41,7 +41,7 @@ func TestResumedHolderAsksTheNewReplica(t *testing.T) {
 	}
 	h.views("A", "C", "B")
 	h.run(60 * time.Millisecond)
-	h.expectRoles("C is the backup, unknown to A", "A", 1, "C")
+	h.expectRoles("C is the replica, unknown to A", "A", 1, "C")
 	h.failOver("A", "C")
 	h.nodes["A"].down = false
 	h.queue = nil
@@ -125,7 +125,7 @@ func TestResumedHolderStepsDownForANewerReplica(t *testing.T) {
 	h.view("C", "B", "C")
 	h.take("B", 1, 90)
 	h.run(4 * time.Second)
-	h.expectRoles("C is the backup of B", "B", 3, "C")
+	h.expectRoles("C is the replica of B", "B", 3, "C")
 	h.nodes["B"].down = true
 	h.nodes["A"].down = false
 	h.view("A", "A", "C")
@@ -178,7 +178,7 @@ func TestReplacedReplicaDoesNotTakeOver(t *testing.T) {
 	h.run(3500 * time.Millisecond)
 	h.take("A", 1, 90)
 	h.run(time.Second)
-	expect(t, "backup of A", h.nodes["A"].p.lease.replica.to, id("C"))
+	expect(t, "replica of A", h.nodes["A"].p.lease.replica.to, id("C"))
 	h.nodes["A"].down = true
 	h.run(150 * time.Millisecond)
 	h.view("C", "B", "C")

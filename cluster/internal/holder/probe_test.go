@@ -21,7 +21,7 @@ type probe struct {
 // fresh is a number above that of any earlier message.
 const fresh = 1000
 
-var roleNames = []string{"none", "copy", "backup", "recovering", "granting", "holder"}
+var roleNames = []string{"none", "copy", "replica", "recovering", "granting", "holder"}
 
 func probeOf(h *harness, name string) *probe {
 	n := &probe{h: h, name: name, p: h.nodes[name].p}

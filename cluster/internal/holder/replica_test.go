@@ -31,14 +31,14 @@ func TestRecoveryMergesTheRemainingCopies(t *testing.T) {
 	h.run(60 * time.Millisecond)
 	h.take("A", 2, 3)
 	h.run(100 * time.Millisecond)
-	h.expectRoles("B is still the backup", "A", 1, "B")
-	expect(t, "no backup", h.nodes["A"].p.Status(h.now).Unreplicated, false)
+	h.expectRoles("B is still the replica", "A", 1, "B")
+	expect(t, "no replica", h.nodes["A"].p.Status(h.now).Unreplicated, false)
 	lost = 0
 	h.run(200 * time.Millisecond)
 	expect(t, "units of key 2 at B", h.units("B", 2), 3)
 	expect(t, "units of key 2 at C", h.units("C", 2), 0)
-	h.expectRoles("no backup", "A", 1, "")
-	expect(t, "no backup, after the revocation", h.nodes["A"].p.Status(h.now).Unreplicated, true)
+	h.expectRoles("no replica", "A", 1, "")
+	expect(t, "no replica, after the revocation", h.nodes["A"].p.Status(h.now).Unreplicated, true)
 	h.nodes["A"].down = true
 	h.lose = nil
 	h.view("B", "C", "B")
@@ -56,10 +56,10 @@ func TestRefundReachesTheReplica(t *testing.T) {
 	expect(t, "units at B", h.units("B", 1), 9)
 	a := h.nodes["A"].p
 	a.Apply(leaky.Refund, checkOf(1, 9), h.now)
-	expect(t, "the backup has the refund", a.ReplicaHas(1), false)
+	expect(t, "the replica has the refund", a.ReplicaHas(1), false)
 	h.step("A", func(n *member, out *Out) { n.p.Flush(h.now, out) })
 	h.deliver()
-	expect(t, "the backup has the refund", a.ReplicaHas(1), true)
+	expect(t, "the replica has the refund", a.ReplicaHas(1), true)
 	h.nodes["A"].down = true
 	h.run(150 * time.Millisecond)
 	h.call("B", Call{Hop: 1, Failed: id("A")})
@@ -74,11 +74,11 @@ func TestRefundNeedsTheAnswerOfTheReplica(t *testing.T) {
 	h.lose = func(m packet) bool { return m.Kind == updateReceived }
 	a.Apply(leaky.Refund, checkOf(1, 9), h.now)
 	h.run(time.Second)
-	expect(t, "the backup has the refund", a.ReplicaHas(1), false)
+	expect(t, "the replica has the refund", a.ReplicaHas(1), false)
 	expect(t, "units at B", h.units("B", 1), 0) // only the answer is missing
 	h.lose = nil
 	h.run(time.Second)
-	expect(t, "the backup has the refund", a.ReplicaHas(1), true)
+	expect(t, "the replica has the refund", a.ReplicaHas(1), true)
 }
 
 // A firewall blocks messages to the replica but not gossip. The holder must not collect changes for
@@ -92,7 +92,7 @@ func TestUnreachableReplicaIsReplaced(t *testing.T) {
 	h.run(2900 * time.Millisecond)
 	expect(t, "changes that A keeps for B", h.nodes["A"].p.lease.replica.dirty.count(), 1)
 	h.run(500 * time.Millisecond)
-	expect(t, "backup of A", h.nodes["A"].p.lease.replica.to, id("C"))
+	expect(t, "replica of A", h.nodes["A"].p.lease.replica.to, id("C"))
 	expect(t, "changes that A keeps for C", h.nodes["A"].p.lease.replica.dirty.count(), 0)
 	expect(t, "units at C", h.units("C", 1)+h.units("C", 2), 8)
 	h.lose = nil
@@ -109,7 +109,7 @@ func TestHolderCollectsNothingForAnUnreachableReplica(t *testing.T) {
 	h.run(3200 * time.Millisecond)
 	h.take("A", 1, 5)
 	expect(t, "changes that A keeps for B", h.nodes["A"].p.lease.replica.dirty.count(), 0)
-	expect(t, "no backup", h.nodes["A"].p.Status(h.now).Unreplicated, true)
+	expect(t, "no replica", h.nodes["A"].p.Status(h.now).Unreplicated, true)
 	h.lose = nil
 	h.run(time.Second)
 	h.expectRoles("B is reachable again", "A", 1, "B")
@@ -122,9 +122,9 @@ func TestRevokedReplicaForwardsToTheNewOne(t *testing.T) {
 	h.take("A", 1, 4)
 	h.view("A", "A", "C", "B")
 	h.run(300 * time.Millisecond)
-	h.expectRoles("C is the new backup", "A", 1, "C")
-	expect(t, "backup in B's view", h.nodes["B"].peers.Placement().Replicas[0], id("B"))
-	expect(t, "backup in C's view", h.nodes["C"].peers.Placement().Replicas[0], id("B"))
+	h.expectRoles("C is the new replica", "A", 1, "C")
+	expect(t, "replica in B's view", h.nodes["B"].peers.Placement().Replicas[0], id("B"))
+	expect(t, "replica in C's view", h.nodes["C"].peers.Placement().Replicas[0], id("B"))
 	h.nodes["A"].down = true
 	h.run(150 * time.Millisecond)
 	expect(t, "call at B", h.call("B", Call{Hop: 1, Failed: id("A")}), Route{Action: Forward, To: id("C")})
@@ -167,11 +167,11 @@ func TestUnwantedReplicaIsRevoked(t *testing.T) {
 	}
 	h.lose = func(m packet) bool { return m.Kind == revokeReplica }
 	h.run(300 * time.Millisecond)
-	expect(t, "backup of A", h.nodes["A"].p.lease.replica.to, id("B"))
+	expect(t, "replica of A", h.nodes["A"].p.lease.replica.to, id("B"))
 	h.expectRoles("B is not revoked yet", "A", 1, "B")
 	h.lose = nil
 	h.run(300 * time.Millisecond)
-	expect(t, "backup of A", h.nodes["A"].p.lease.replica.to, rpc.Node{})
+	expect(t, "replica of A", h.nodes["A"].p.lease.replica.to, rpc.Node{})
 	h.expectRoles("B is revoked", "A", 1, "")
 	expect(t, "B has no data", h.nodes["B"].p.Status(h.now).Empty, true)
 }
@@ -211,7 +211,7 @@ func TestOldReplicaIsRevokedBeforeTheGrant(t *testing.T) {
 	h.views("J", "C", "A", "B")
 	h.run(500 * time.Millisecond)
 	expect(t, "grants", len(wasReplica), 1)
-	expect(t, "B is the backup at the grant", wasReplica[0], false)
+	expect(t, "B is the replica at the grant", wasReplica[0], false)
 	h.expectRoles("J is the holder", "J", 2, "C")
 }
 
@@ -221,7 +221,7 @@ func TestForgottenCopyIsDropped(t *testing.T) {
 	h.lose = func(m packet) bool { return m.Kind == dropCopy }
 	h.views("A", "C", "B")
 	h.run(500 * time.Millisecond)
-	h.expectRoles("C is the backup", "A", 1, "C")
+	h.expectRoles("C is the replica", "A", 1, "C")
 	expect(t, "role of B", h.nodes["B"].p.role, roleCopy)
 	h.nodes["A"].p.lease.obsolete = map[rpc.Node]backOff{} // A forgets the copy
 	h.lose = nil

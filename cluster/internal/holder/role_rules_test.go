@@ -4,7 +4,7 @@ import "testing"
 
 func TestFormerHolderKeepsNothingOfItsLease(t *testing.T) {
 	a := surveyingA(t).hears("B", notHolder, 3, "B")
-	expect(t, "A has a backup", a.p.lease.replica.exists(), false)
+	expect(t, "A has a replica", a.p.lease.replica.exists(), false)
 	expect(t, "A's question", a.p.inquiry, inquiry{})
 }
 

@@ -223,7 +223,7 @@ func TestMain(m *testing.M) {
 // Each of these schedules has shown a fault that only one in thousands does. Their seeds determine only delays and calls.
 func TestRareSchedules(t *testing.T) {
 	for name, s := range map[string]schedule{
-		"a backup whose holder is unreachable is not idle": {
+		"a replica whose holder is unreachable is not idle": {
 			seed: 4012219846028, members: 3, class: "pairs", rests: true,
 			changes: []change{
 				{at: 300, what: "join"},
@@ -233,7 +233,7 @@ func TestRareSchedules(t *testing.T) {
 				{at: 3864, what: "pair", who: 4, long: 3003},
 			},
 		},
-		"a holder learns that its backup has yielded to another one": {
+		"a holder learns that its replica has yielded to another one": {
 			seed: 4012219850570, members: 6, class: "pauses",
 			changes: []change{
 				{at: 300, what: "leave", who: 7},

@@ -306,9 +306,10 @@ func (w *world) allowLoss(n *node, p *Partition, lost bool) {
 }
 
 // messageNames are the names of the messages.
-var messageNames = []string{"?", "ping", "pong", "update", "revokeBackup", "dropCopy", "offerLease", "grantLease", "askStillHolder",
-	"updateReceived", "copyMissing", "backupRevoked", "copyDropped", "offerAccepted", "grantAccepted", "grantRefused", "stillHolder", "askCopyNeeded",
-	"notHolder", "currentHolder", "mergeBuckets", "mergeReceived", "askStatus", "statusReply", "askBuckets", "suggestTakeover"}
+var messageNames = []string{"?", "ping", "pong", "update", "revokeReplica", "dropCopy", "offerLease", "grantLease", "askStillHolder",
+	"updateReceived", "copyMissing", "replicaRevoked", "copyDropped", "offerAccepted", "grantAccepted", "grantRefused", "stillHolder",
+	"askCopyNeeded", "notHolder", "currentHolder", "mergeBuckets", "mergeReceived", "askStatus", "statusReply", "askBuckets",
+	"suggestTakeover"}
 
 func (w *world) send(from *node, m Outgoing) {
 	to := w.find(m.To)
