@@ -46,8 +46,8 @@ func (c *Cluster) Blocks() (all []Block) {
 }
 
 // Block blocks a caller from now on, at most for [blocks.MaxDuration], and replaces an earlier block. When Block returns, all
-// reachable members enforce the block. unreached is the number of the other members, which learn of it later. The only error is
-// [blocks.ErrFull].
+// reachable members enforce the block. unreached is the number of members that could not be reached, which learn of the block
+// later. The only error is [blocks.ErrFull].
 func (c *Cluster) Block(ctx context.Context, b Block) (unreached int, err error) {
 	change, err := c.blocks.Block(b.Caller, c.clock(), c.self.Boot, b.Rest, b.Reason, b.By)
 	if err != nil {
@@ -102,7 +102,8 @@ func (c *Cluster) spreadBlocks(ctx context.Context, changes ...blocks.Entry) (re
 	return reached, len(members.byName) - reached
 }
 
-// blocksQuery carries encoded blocks as text. Their encoding depends on a clock, so the query cannot do it itself.
+// blocksQuery carries blocks as text. Encoding and decoding them needs a clock, so the asking and the answering node do that
+// themselves.
 var blocksQuery = query.New("blocks", query.Text, query.Text)
 
 const (

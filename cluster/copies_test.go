@@ -227,7 +227,7 @@ func TestRestartsGiveAFloodNoFurtherRoom(t *testing.T) {
 	}
 }
 
-// Each restart forgets which counters were used once, until the node has no room for another.
+// Each restart forgets which counters were used once, until the node has no capacity for another.
 func TestJunkFromBeforeRestartsIsDropped(t *testing.T) {
 	withSmallFleet(t, "-", 1, func(_ *testing.T, f *smallFleet) {
 		customers := f.spend(f.monthly(1000), 2)

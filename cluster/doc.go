@@ -36,8 +36,8 @@
 // Package holder decides which node holds a partition. It is a state machine without I/O. This
 // package gives it clocks, locks and connections: beat.go ticks it, and peer.go sends its messages.
 //
-// The disk, the replicated records and backups are packages under internal/. parts.go has what they may
-// use of a Cluster, and hands them out.
+// The disk, the replicated records and backups are packages under internal/. parts.go creates them, and has the adapters through
+// which they use a Cluster.
 //
 // # Costs
 //

@@ -109,7 +109,7 @@ func (f *fleet) kill(names ...string) {
 	}
 }
 
-// orgs returns a count of each of 300 organisations, spread over the partitions. Like those of check, they are bills.
+// orgs returns a count of each of 300 organisations, spread over the partitions. Like the results of check, they are billed.
 func (f *fleet) orgs(kind leaky.Kind, limit int64) (checks []leaky.Check) {
 	for org := range uint64(300) {
 		checks = append(checks, leaky.Check{

@@ -44,7 +44,7 @@ func TestJunkFromBeforeARestartMakesRoom(t *testing.T) {
 	})
 }
 
-// unbilled returns the checks as those of a limit that a full node estimates.
+// unbilled returns the checks as those of a limit that a full node counts approximately.
 func unbilled(checks []leaky.Check) []leaky.Check {
 	for i := range checks {
 		checks[i].Billed = false
@@ -86,7 +86,7 @@ func TestFloodAfterARestartLiftsNoRollingLimit(t *testing.T) {
 	}
 }
 
-// The purge follows a hand-over, so the holder knows only the words.
+// The purge follows a handover, so the holder knows only the words.
 func TestPurgeDropsNoPartOfACount(t *testing.T) {
 	withSmallFleet(t, "--", 1, func(t *testing.T, f *smallFleet) {
 		rolling := f.newKeys(50, ruleOf(t, leaky.Rolling, 9, 200*time.Second+time.Hour))
@@ -133,7 +133,8 @@ func TestInheritedUnitsGoOnlyWithTheirCount(t *testing.T) {
 		for key := range uint64(smallCapacity) {
 			filler.Set(2*key+2, leaky.Word(time.Now().Add(24*time.Hour).UnixNano()), time.Now().UnixNano())
 		}
-		rule := ruleOf(t, leaky.Period, 3, 2*time.Hour).EndingIn(2 * time.Hour) // a purge keeps the estimates of so short a period
+		// A purge keeps the approximate counts of so short a period.
+		rule := ruleOf(t, leaky.Period, 3, 2*time.Hour).EndingIn(2 * time.Hour)
 		key := f.spend(unbilled(f.newKeys(1, rule)), 1)
 		filler.Clear()
 		f.spend(key, 2)

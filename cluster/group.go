@@ -13,8 +13,8 @@ import (
 	"weir/rpc"
 )
 
-// group is a group of checks on its way to the node that decides it. The first node, which has received the request, has one for
-// each group that it cannot decide at once. So has every node to which the group is forwarded.
+// group is a group of checks on its way to the node that decides it. The first node, which has received the request, makes a
+// group for checks that it cannot decide at once. A node to which the checks are forwarded does the same.
 type group struct {
 	checks  []leaky.Check
 	round   txn.Round

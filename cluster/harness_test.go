@@ -38,7 +38,7 @@ type world struct {
 	t   *testing.T
 	net *fabric.Network
 
-	primary string // the flag of the nodes that start from now on, or ringOnly
+	primary string // primary is the --primary of the nodes that start from now on, or "" for the ring.
 
 	// Called for each node, if set.
 	configure  func(*Config)
@@ -312,7 +312,7 @@ func rule(t *testing.T, limit int64, window time.Duration) leaky.Rule {
 	return r
 }
 
-// check returns a check for one unit. A kind that counts is a bill, so that no false estimate enters its count.
+// check returns a check for one unit. A kind that counts is billed, so that no false approximate count enters its count.
 func check(partition uint32, fingerprint uint64, r leaky.Rule) leaky.Check {
 	return leaky.Check{Partition: partition, Fingerprint: fingerprint, Rule: r, Cost: 1, Billed: r.Traits().Counts}
 }

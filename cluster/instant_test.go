@@ -68,7 +68,7 @@ func checksOfEveryKind(t *testing.T) map[string]leaky.Check {
 
 // overtaken applies an action, and runs f just after the call has read the clock.
 func (n *stallingNode) overtaken(action leaky.Action, c leaky.Check, f func()) leaky.Result {
-	synctest.Wait() // so that nobody else reads the clock
+	synctest.Wait() // No other goroutine may read the clock.
 	n.meanwhile.Store(&f)
 	if action.GivesBack() { // such a call reads it again on its way to the lock
 		n.meanwhile.Store(new(func() { n.meanwhile.Store(&f) }))

@@ -1,9 +1,9 @@
 package cluster
 
-// Sealing, copying or first merging a partition takes time for each of its counts, under the partition's lock. A forwarded call
-// for that partition then holds up the reader of its connection, and so the calls and heartbeats behind it. This file warns of
-// partitions that are large enough for that to matter. They are no fault: such a cluster works, and settles after at most one
-// stall.
+// Sealing a partition, copying it whole, and its first merge after a failure take time for each of its counts, under the
+// partition's lock. A forwarded call for that partition then holds up the reader of its connection, and so the calls and
+// heartbeats behind it. This file warns of partitions that are large enough for that to matter. They are no fault: such a cluster
+// works, and settles after at most one stall.
 
 import (
 	"fmt"
@@ -66,7 +66,8 @@ func outlier(sizes []int) int {
 	return largest
 }
 
-// warnIfLarge warns if this node holds a large partition, unless hasWarned is true. Pass its result to the next call.
+// warnIfLarge reports whether this node holds a large partition, and warns of it unless hasWarned is true. Pass the result to the
+// next call, so that the warning appears once.
 func (c *Cluster) warnIfLarge(hasWarned bool) (isLarge bool) {
 	counts := c.largePartition()
 	if counts > 0 && !hasWarned {

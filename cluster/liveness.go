@@ -17,7 +17,7 @@ func (c *Cluster) noteFrame(now int64, from rpc.Node, sign uint32) {
 	c.peers.NoteAlive(now, from)
 }
 
-// HearsAll reports whether no other member is silent, and whether none of them is slow.
+// HearsAll reports whether no other member is silent, and whether none of them is late or slow.
 func (c *Cluster) HearsAll() (heard, quick bool) { return c.peers.HearsAll(c.now()) }
 
 // StoodStill returns the length of a pause of this process that has just ended, or 0. A call that seems to arrive

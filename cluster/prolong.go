@@ -2,7 +2,7 @@ package cluster
 
 import "time"
 
-// Prolong makes the counters of all periods that end at the time from last until the time to. Both are times of the wall clock.
+// Prolong extends the counters of all periods whose end is from, so that they last until to. Both are times of the wall clock.
 // Prolong is idempotent, and affects only the words that this node has now.
 //
 // Prolong also keeps the counters that expire between the two times, because conversions between clocks and earlier calls move an

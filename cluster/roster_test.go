@@ -160,7 +160,7 @@ func TestStatusDoesNotCallANodeAloneThatSeesAnother(t *testing.T) {
 	})
 }
 
-// The others cannot tell a killed member from this one, which has counted on.
+// The others cannot distinguish a killed member from this one, which has gone on counting.
 func TestFailedMemberIsAwaitedAlthoughItWasReplaced(t *testing.T) {
 	withFleet(t, 2, func(t *testing.T, f *fleet) {
 		orgs := f.orgs(leaky.Period, 1000)
@@ -193,7 +193,7 @@ func TestForgottenMemberIsNotAwaitedAfterAStopOfAllNodes(t *testing.T) {
 	})
 }
 
-// Gossip may skip a state, so a node can first hear of a member when that leaves.
+// Gossip may skip a state, so a node can first learn of a member when that member leaves.
 func TestMemberThatIsStoppedWhileItJoinsIsStillAwaited(t *testing.T) {
 	for before, want := range map[string]string{"joining": `["n2"]`, "active": "[]"} {
 		t.Run(before, func(t *testing.T) {

@@ -148,7 +148,7 @@ func (f *slowFleet) kill(names ...string) {
 	}
 }
 
-// leave stops a node in good order, and cuts its hand-over short after a time.
+// leave stops a node in good order, and cuts its handover short after a time.
 func (f *slowFleet) leave(name string, within time.Duration) {
 	p := f.process(name)
 	f.background.Go(func() {

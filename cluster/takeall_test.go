@@ -45,7 +45,7 @@ func TestTakeAllRefundsWhatItCannotComplete(t *testing.T) {
 	})
 }
 
-// The callers begin while both counts have plenty, and each reaches the nearer one first.
+// The callers begin while both counts are less than half full, and each reaches the nearer one first.
 func TestRaceForTwoLargeBucketsAdmitsTheLimit(t *testing.T) {
 	for _, count := range []int{100, 130, 400} {
 		virtually(t, func(t *testing.T, w *world) {
@@ -109,8 +109,8 @@ func TestGroupTakesAllOrNothing(t *testing.T) {
 	})
 }
 
-// The last check finds no room on the node. The group refunds the earlier checks, except the check with
-// Shadow, which has spent nothing.
+// The last check finds no capacity on the node. The group refunds the earlier checks, except the check with Shadow, which has
+// spent nothing.
 func TestGroupIsRefundedWithoutRoom(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		room := shard.NewRoom(2)

@@ -1,6 +1,6 @@
 package ring
 
-// ForgetPlacements makes the next views place their partitions anew.
+// ForgetPlacements makes the next views place their partitions again.
 func ForgetPlacements() {
 	recentPlacements.mu.Lock()
 	defer recentPlacements.mu.Unlock()

@@ -141,8 +141,8 @@ func TestMemberTableRemembersRunsThatHaveLeft(t *testing.T) {
 	}
 }
 
-// The first node has no seeds. It restarts so fast that no other node sees it die, and is alone
-// until another node doubts its old run.
+// The first node has no seeds. It restarts so fast that no other node sees it die, and is alone until another node calls Refresh
+// for it.
 func TestRefreshRejoinsMember(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		none := func(c *Config) { c.Seeds = nil }

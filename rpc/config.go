@@ -85,7 +85,7 @@ const (
 	// stallTimeout is the silence of a peer after which a call that gives up also ends the connection.
 	stallTimeout = 2 * time.Second
 
-	// maxHandshakeTimeout bounds the time of a handshake, which a client doubles after each one that has timed out.
+	// maxHandshakeTimeout bounds the time allowed for a handshake, which a client doubles after each timeout.
 	maxHandshakeTimeout = 4 * handshakeTimeout
 
 	minBackOff = 50 * time.Millisecond

@@ -35,7 +35,7 @@ func TestFlagOfABillDependsOnItsKind(t *testing.T) {
 	}
 }
 
-// estimating answers every check as a full node answers a take that it counts by an estimate.
+// estimating answers every check as a full node answers a take that it counts approximately.
 type estimating struct{ rpc.Handler }
 
 var estimatedTake = leaky.Result{Allowed: true, NoCapacity: true, Remedy: leaky.Stored}

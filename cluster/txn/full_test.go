@@ -10,7 +10,7 @@ import (
 	"weir/shard"
 )
 
-// fullStore returns a store without room for any new count.
+// fullStore returns a store without capacity for any new count.
 func fullStore(onFull shard.OnFull) *TableStore {
 	room := shard.NewRoom(64)
 	room.SetOnFull(onFull)
@@ -43,7 +43,7 @@ func TestRefusedGroupLeavesNothingOnAFullNode(t *testing.T) {
 	}
 }
 
-// A rolling count can have units and yet lack room for the next one.
+// A rolling count can have units and yet lack capacity for the next one.
 func TestRefusedGroupRefundsNoUnitThatPassedUncounted(t *testing.T) {
 	room := shard.NewRoom(64)
 	room.SetOnFull(shard.Admit)

@@ -132,8 +132,8 @@ func (e *Executor) fits(t *Txn) bool {
 			isDelayed = isDelayed || !all.fits()
 		}
 	}
-	// A transaction that one count delays takes a late turn in all its counts that wait. That would hold up an earlier
-	// transaction in such a count.
+	// If one count delays a transaction, the transaction takes a late turn in all its counts that allow waiting. That would hold
+	// up an earlier transaction in such a count.
 	return !sharesLine || !isDelayed
 }
 

@@ -81,8 +81,8 @@ type Options struct {
 	// ChargesRefuse says that the caller refuses by the outcomes of charges, so they follow these options, too. If a silent
 	// node may have applied a charge, [Local] adds it to a separate count, so that the real one never gets it twice.
 	ChargesRefuse bool
-	// MoreFollows leaves a third of the time until the context's deadline to further calls. Else a silent
-	// node would use up all of it, and those calls would not even reach healthy nodes.
+	// MoreFollows leaves a third of the time until the context's deadline to further calls. Otherwise a silent node would use up
+	// all of it, and those calls would not even reach healthy nodes.
 	MoreFollows bool
 }
 

@@ -21,8 +21,8 @@ const (
 
 	// BusyFor is how long after a long wait a node answers the pings of clients as overloaded.
 	BusyFor = time.Second
-	// OverloadedFor is how long after a long wait its heartbeats and its fault show the overload. That is longer, because these
-	// must not flap.
+	// OverloadedFor is how long after a long wait a node's heartbeats and its fault show the overload. It is longer than BusyFor,
+	// because those two must not flap.
 	OverloadedFor = 5 * time.Second
 
 	// Chronic is how long all answers of a peer may be late before its replicas take over. A takeover can lose units, but

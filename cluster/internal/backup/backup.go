@@ -46,7 +46,8 @@ type Limiter interface {
 	// JoinCounters moves counts to the periods of a chunk of records that the cluster has just merged. It returns the
 	// number of counters that keep their own period, and a sentence for each move that has failed.
 	JoinCounters(ctx context.Context, chunk string) (apart int, unfinished []string, err error)
-	// Backlogs returns the queues of names that have no record yet. A backup must wait for them.
+	// Backlogs returns the pending work that may still produce records, such as names that wait for theirs. A backup must wait
+	// for that work.
 	Backlogs() []records.Backlog
 }
 

@@ -26,7 +26,7 @@ const (
 	savePatience = 45 * time.Second
 )
 
-// save has all living members save what is restored, and adds the members that have not saved it to the report.
+// save has all living members save the restored state, and adds the members that have not saved it to the report.
 func (r *restoreRun) save(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, savePatience)
 	defer cancel()

@@ -17,7 +17,7 @@ const keptChanges = 64
 // began. It is sorted by fingerprint, which also scatters it over the receiver's table, see [shard.Table.Reserve].
 type changes struct {
 	list  []uint64 // list has the current round, followed by the counts that have changed since the round began.
-	round int      // round is the length of what is left of the round. list[:round] has no repetitions.
+	round int      // round is the number of counts left in the round. list[:round] has no repetitions.
 	to    int      // to is the length of the batch in flight, which is list[:to]. It is 0 if there is none.
 	least int      // least is a lower bound on the number of different counts in list. It saves sorting.
 

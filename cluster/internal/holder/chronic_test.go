@@ -19,7 +19,7 @@ func (b *heartbeats) freeze(long int64) {
 	b.until(wakes)
 }
 
-// complainsTo reports whether the answer to a heartbeat tells the peer that it is slow.
+// complainsTo reports whether the answer to the peer's heartbeat carries a complaint that the peer is slow.
 func (b *heartbeats) complainsTo(name string) bool {
 	var out Out
 	b.p.Receive(b.at(), id(name), &rpc.Message{Kind: ping}, &out)
@@ -41,7 +41,7 @@ func TestOwnStallsDoNotRestartTheTenSeconds(t *testing.T) {
 	}
 }
 
-// The link to B is late. B takes over as soon as it hears no complaint.
+// The link to B is late. B takes over as soon as the complaints stop.
 func TestComplaintOutlastsAStall(t *testing.T) {
 	b := calmHeartbeats()
 	b.trip["B"] = 80

@@ -11,17 +11,18 @@ import (
 // Another node may add to the same counts while a member is missing, and copies may turn up after a fork. A merge must then know
 // the order of takes and corrections, so the holder keeps the [merge.Journal] open.
 //
-// The journal reaches the replica and the disk only with the whole lineage, which is expensive. So it is sent at once only after
-// a correction that found too few units during a failure, or after the reset of a long window. These constants bound the rate of
-// all other copies.
+// The journal reaches the replica and the disk only with the whole lineage, which is expensive. So few entries are sent at once:
+// during a failure, resets and refunds that found too few units; and at any time, resets of long windows or of lost counts, see
+// applyAndNote and noteLostReset. These constants bound the rate of all other copies.
 
 const (
 	journalPace     = 2 * time.Millisecond // journalPace is the pause between two copies of a lineage, for each of its words and entries.
 	minJournalPause = 4 * Beat             // minJournalPause is the shortest such pause. A new replica can become complete only during one.
 	journalTrips    = 3                    // journalTrips is how many round trips to a slow copy the pause must allow.
 
-	// A copy costs its nodes about 10 µs for each entry. At journalPace, a thousand busy partitions would take several cores
-	// just when a node is missing, and make the others seem to fail too. So the partitions of a node also take turns.
+	// A copy costs its nodes about 10 µs for each entry. At journalPace, a thousand busy partitions would take several cores just
+	// when a node is missing, and make the others seem to fail too. So the partitions of a node also take turns. A turn lasts
+	// shortestTurn, plus entryTurn for each entry of the journal and wordTurn for each word of the lineage.
 	entryTurn    = 200 * time.Microsecond
 	wordTurn     = entryTurn / 8
 	shortestTurn = 10 * entryTurn

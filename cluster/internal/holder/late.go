@@ -213,7 +213,7 @@ func (d *Detector) assessSelf(now int64) selfState {
 		return selfLate
 	case lateRecently > half:
 		return selfStalled
-	case len(d.living) == 1: // If the only peer does not answer at all, either node may be the one that is cut off.
+	case len(d.living) == 1: // If the only peer does not answer at all, either of the two nodes may be cut off.
 		return selfWell
 	case overdue > half:
 		return selfStalled

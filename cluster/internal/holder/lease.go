@@ -80,7 +80,8 @@ func (p *Partition) replicaPlace() (want rpc.Node, owns bool) {
 	case p.peers.replicas == 0:
 		return rpc.Node{}, true
 	case replica == p.peers.self || p.peers.unreachable(replica),
-		owner != p.peers.self && slices.Contains(p.peers.Placement().SameZone, replica): // It was chosen for the owner's zone.
+		// The view chose this replica to be outside the owner's zone, but it is in the zone of this node, which keeps the lease.
+		owner != p.peers.self && slices.Contains(p.peers.Placement().SameZone, replica):
 		return p.peers.substitute(p.id, p.lease.replica.to), true
 	}
 	return replica, true

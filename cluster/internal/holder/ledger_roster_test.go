@@ -13,7 +13,7 @@ import (
 // calmTime is how long nothing else happens before and after a node is replaced, so that no count is lost for good.
 const calmTime = 8000
 
-// startRoster gives a starting node its roll. It asks the others when it is ready, and then while it awaits members.
+// startRoster gives a starting node its roster. The node asks the others when it is ready, and then while it awaits members.
 func (l *ledger) startRoster(n *node, d *disk) {
 	n.roster = roster.New(n.id.Name)
 	if d.saved != 0 {

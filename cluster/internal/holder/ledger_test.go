@@ -83,7 +83,7 @@ type ledger struct {
 	quiet        bool
 
 	hasOldCopy [partitions]bool // a node's disk had a copy, although the node had ended as neither holder nor replica
-	reopened   [partitions]bool // a node has opened it anew, without its holder and replica
+	reopened   [partitions]bool // a node has opened it again, without its holder and replica
 
 	wasApart           bool     // nodes have missed messages of others
 	gone               []string // members that were replaced or renamed
@@ -244,7 +244,7 @@ func (l *ledger) clients(span int64) {
 func (l *ledger) apply(c change) {
 	w := l.w
 	end := w.now + c.long*ms
-	if c.what == "replace" || c.what == "rename" { // as for a crash; only the calm after them is long
+	if c.what == "replace" || c.what == "rename" { // as for a crash; only the quiet time after them is long
 		end = w.now
 	}
 	l.disturbances = append(l.disturbances, w.now, end)

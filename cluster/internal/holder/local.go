@@ -63,7 +63,8 @@ func (p *Partition) sealLocal() merge.Lineage {
 	return merge.Alone(&p.localLineage, p.local, p.localBase, p.peers.MemberIDs(p.now), p.clock())
 }
 
-// LocalDelta returns, for the disk, the local decisions that no holder has merged yet. It returns false if there are none.
+// LocalDelta returns a delta with the local decisions that no holder has merged yet, so that the disk can keep them. It returns
+// false if there are none.
 func (p *Partition) LocalDelta() (merge.Delta, bool) {
 	if p.local == nil {
 		return merge.Delta{}, false

@@ -7,8 +7,8 @@ import "slices"
 type marks struct{ list []uint64 }
 
 const (
-	scratchBits = 10
-	shortMarks  = 1 << scratchBits / 2
+	scratchBits = 10                   // scratchBits is the base-2 logarithm of the size of the hash table in distinct.
+	shortMarks  = 1 << scratchBits / 2 // shortMarks is the length of the longest list that distinct does not sort.
 )
 
 func (m *marks) add(fingerprint uint64) {

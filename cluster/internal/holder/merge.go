@@ -53,7 +53,7 @@ func (o *offer) answered(m *rpc.Message) (done bool) {
 }
 
 // mustOffer reports whether the holder that has sent the message must merge this copy before it may replace or drop it. That is
-// the case unless the copy has the holder's lineage, or that lineage has merged it already.
+// the case unless the copy has no lineage, has the holder's lineage, or was merged into that lineage already.
 func (p *Partition) mustOffer(m *rpc.Message) bool {
 	holder := m.Stamp.Lineage
 	return p.lineage.Known() && holder != p.lineage.Head.ID && holder != p.copy.mergedInto

@@ -8,7 +8,7 @@ import "time"
 
 const (
 	timerSlack = 15 * time.Millisecond // timerSlack is how late a tick may be. A later one shows a stall of this node.
-	catchUp    = time.Second / 2       // catchUp is the time in which a node reads what has arrived during a pause.
+	catchUp    = time.Second / 2       // catchUp is the time in which a node reads the frames that arrived during a pause.
 )
 
 // pause is an interval in which this node did not tick, on the steady clock.

@@ -14,7 +14,7 @@ const (
 	roleNone       role = iota // roleNone has no copy, but may know the holder.
 	roleCopy                   // roleCopy has a copy that must not take over: incomplete, revoked or left over.
 	roleReplica                // roleReplica has the only copy that may take over.
-	roleRecovering             // roleRecovering collects the remaining copies, because holder and replica are lost.
+	roleRecovering             // roleRecovering collects copies before it opens a partition without holder or replica.
 	roleGranting               // roleGranting has granted the lease, and waits for the answer.
 	roleHolder                 // roleHolder has the lease, and decides.
 )

@@ -124,8 +124,8 @@ func (p *Partition) route(c *Call) Route {
 // does not answer this node either.
 func (p *Partition) routeReplica(c *Call) Route {
 	gone := p.gone(p.holder)
-	// The call has bounced between this node and the owner, so the grant is not arriving. If the call failed here, the owner
-	// would take over without the changes in the grant. This node has those changes, so it takes the lease back.
+	// The call has bounced between this node and the owner, so the grant is not arriving. If this node failed the call now, the
+	// owner would take over without the changes in the grant. This node has those changes, so it takes the lease back.
 	takesBack := p.role == roleGranting && c.Hop >= maxHop
 	switch {
 	case !gone && !takesBack && !p.holderFailed(c):

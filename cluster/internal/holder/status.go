@@ -99,7 +99,7 @@ func (p *Partition) Flush(now int64, out *Out) {
 	p.endStep(out)
 }
 
-// flush sends the replica what it lacks, without waiting for the next beat.
+// flush sends the replica the changes that it lacks, without waiting for the next beat.
 func (p *Partition) flush(pri priority) {
 	if replica := &p.lease.replica; p.role == roleHolder && replica.exists() && replica.lags() {
 		p.sendUpdate(replica, pri)

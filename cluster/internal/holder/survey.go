@@ -41,7 +41,8 @@ type survey struct {
 	found map[rpc.Node]finding
 	// noRoute is true if an answer has named a holder that this node cannot send to yet.
 	noRoute bool
-	// mayOpen is true if this node began the survey as the one to open the partition, and has not given way to a rival in onAskStatus.
+	// mayOpen is true if this node was responsible for opening the partition when the survey began, and has not given way to a
+	// rival in onAskStatus since.
 	mayOpen bool
 }
 
@@ -69,7 +70,8 @@ func (p *Partition) search() {
 
 // awaitsJoining reports whether the owner should postpone its search, because it knows nothing of the partition and joining
 // members will probably change the owner. If nodes start together, each would otherwise open all partitions before it sees that
-// the others are active. A node with a copy does not wait, because a member that failed meanwhile might have had a newer copy.
+// the others are active. A node with a copy does not wait: if a member failed during the wait, the copy could no longer be
+// trusted to be the latest, and the partition would open with degraded answers.
 func (p *Partition) awaitsJoining() bool {
 	isUnknown := p.role == roleNone && p.holder.IsZero()
 	if !isUnknown || !p.peers.Placement().has(Joining) {

@@ -80,7 +80,7 @@ func TestOneOfTwoOwnersOpensThePartition(t *testing.T) {
 	expect(t, "B holds the partition", h.holds("B"), true)
 }
 
-// B and C tell J that they have nothing. Then the partition moves to them from A and E, which answer last.
+// B and C answer J that they have nothing. Then the partition moves to them from A and E, which answer last.
 func TestAnswerFromBeforeAHandoverOpensNothing(t *testing.T) {
 	h := newCluster(t, "E", "B", "C")
 	h.add("J")

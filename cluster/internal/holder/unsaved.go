@@ -19,7 +19,7 @@ import (
 type unsaved struct {
 	marks           // marks has the fingerprints of the words that the disk lacks.
 	revised   bool  // revised is true if the disk lacks the present lineage.
-	replaces  bool  // replaces is true if the disk must get the whole partition in place of what it has.
+	replaces  bool  // replaces is true if the whole partition must replace the disk's copy.
 	clearedAt int64 // clearedAt is when this node deleted the copy that the disk has, on the deciding clock, or 0.
 }
 
@@ -93,7 +93,7 @@ func (u *unsaved) bound(t *shard.Table) {
 // present state. The first delta then has the whole partition.
 func (p *Partition) KeepChangeLog(whole bool) { p.logged, p.unsaved = true, unsaved{replaces: whole} }
 
-// Unsaved returns what has changed since its last call, and false if nothing has. It returns nothing for an incomplete copy,
+// Unsaved returns the changes since its last call, and false if there are none. It returns nothing for an incomplete copy,
 // because the old copy on the disk is of more use.
 func (p *Partition) Unsaved(at int64) (merge.Delta, bool) {
 	u := &p.unsaved
@@ -138,7 +138,7 @@ func (p *Partition) Whole(at int64) (merge.Delta, bool) {
 
 // storedLineage returns the lineage in the form for the disk. Each start freezes all words in a new part, so the files of a node
 // that keeps crashing would grow. A single node therefore stores its parts folded, as they soon will be. In a cluster, each part
-// leaves out what it repeats of the previous one.
+// leaves out the instants that the previous part has too.
 func (p *Partition) storedLineage() merge.Lineage {
 	lineage := p.lineage.Clone()
 	lineage.Fold(p.peers.isOnlySelf)

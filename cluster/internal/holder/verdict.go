@@ -43,7 +43,7 @@ func (v verdict) givesUp() bool {
 	switch {
 	case v.peerComplains: // Each node would keep taking partitions from the other.
 		return false
-	case v.leaving: // This node would take back what it has just handed over.
+	case v.leaving: // This node would take back the partitions that it has just handed over.
 		return false
 	}
 	return v.peer == peerSlow && v.self == selfWell

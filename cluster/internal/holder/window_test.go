@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Most rows have a base of 24 ms, so the window aims at round trips of 28 ms. It doubts an unconfirmed base from 500 ms on.
-// The peers with a base of 1 or 2 ms are near. All times are milliseconds.
+// Most rows have a base of 24 ms, so the window aims at round trips of 28 ms. An unconfirmed base expires from 500 ms on. The
+// peers with a base of 1 or 2 ms are near. All times are milliseconds.
 func TestWindowFollowsItsAnswers(t *testing.T) {
 	type answers []struct{ at, trip, load int64 }
 	for _, c := range []struct {

@@ -78,8 +78,8 @@ func (log *counterLog) track(number int, units int64) {
 // present units of a cell. The real times are unknown, so they favor the customer: a rise gets the earliest time at which it may
 // have happened, and a fall the latest. Corrections then remove all units that they may have concerned.
 //
-// lapsed is true if the counter's span has ended, which counts as a reset. That reset gets an early time, because another lineage
-// may have begun the next span.
+// lapsed is true if the counter's span has ended, which counts as a reset. That reset gets the earliest time that the log allows,
+// because another lineage may have begun the next span.
 func (log *counterLog) catchUp(head Version, lapsed bool, until int64, count func(cell int) (units int64, ok bool)) {
 	log.date(until, count)
 	if lapsed {

@@ -15,7 +15,7 @@ func (r *tableCopy) backup() *Lineage {
 	return &decoded[0].Lineage
 }
 
-// restore merges a backup if that is exact, and then folds all that a calm cluster would.
+// restore merges a backup if that is exact, and then folds all parts that a stable cluster would fold.
 func (r *tableCopy) restore(backup *Lineage) Overlap {
 	overlap := r.Overlap(r.table, backup, *r.now)
 	if overlap == Adds {

@@ -75,7 +75,7 @@ func (s *Store) writeNotes(ctx context.Context) {
 func (s *Store) PushNotes(ctx context.Context) { s.pushToAll(ctx, s.applyNotes()) }
 
 // pushToAll pushes entries to all living peers. Each peer gets one batch at a time, so that names do not crowd a narrow link. A
-// peer pulls what it has missed, at the latest in [Store.Gather].
+// peer pulls the entries that it has missed, at the latest in [Store.Gather].
 func (s *Store) pushToAll(ctx context.Context, entries []records.Entry) {
 	if len(entries) == 0 || len(s.greetedPeers()) == 0 {
 		return

@@ -130,7 +130,7 @@ func FuzzRead(f *testing.F) {
 		w := NewWriter(path, 7, size)
 		must(t, w.Append(1, []byte("next")), w.Close())
 		if size == 0 {
-			frames = "" // the file begins anew
+			frames = "" // the file starts again
 		}
 		expect(t, "after another frame", path, 7, frames+"1next ")
 	})

@@ -8,7 +8,7 @@ import "weir/internal/storage/changelog"
 type Paths struct {
 	// Snapshot has all counts and blocks, and the policy's former windows and calendars.
 	Snapshot string
-	// Changes has what has changed since the snapshot began, and the names of the members.
+	// Changes has the changes since the snapshot began, and the names of the members.
 	Changes string
 	// Records has the overrides, the names of reported customers, and the history. The first record creates it.
 	Records string
