@@ -78,7 +78,7 @@ const (
 
 	// Gateways reconnect after maxAge, so that new nodes behind a load balancer get traffic, too.
 	maxAge      = 10 * time.Minute
-	maxAgeGrace = time.Hour // long, so that streams which watch the health can continue
+	maxAgeGrace = time.Hour // maxAgeGrace is long, so that streams which watch the health can continue.
 
 	workers    = 64          // goroutines that keep their stacks from call to call; further calls get new ones
 	flowWindow = 1 << 20     // fixed, because gRPC would otherwise measure the connection with a ping after most calls

@@ -30,7 +30,7 @@ type metrics struct {
 	limiter                      *limiter.Limiter
 	calls, hits, near, unmatched *prometheus.CounterVec
 
-	rules    labels.Set[series]
+	rules    labels.Set[series] // rules has the plain labels that get their own series, if the policy has too many rules.
 	detailed labels.Set[series] // detailed has the labels that contain values from clients.
 }
 

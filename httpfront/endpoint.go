@@ -15,7 +15,8 @@ func (f *Front) endpoints() []server.Endpoint {
 		{Method: http.MethodPost, Path: "/v1/ping", Listener: server.OnAPI, Role: server.RoleDecide, Handle: server.WhenReady(f.ready.Load, f.ping)},
 		{Method: http.MethodGet, Path: "/healthz", Listener: server.OnAPI | server.OnAdmin, Role: server.RoleNone, Handle: f.healthz},
 		{Method: http.MethodGet, Path: "/readyz", Listener: server.OnAPI | server.OnAdmin, Role: server.RoleNone, Handle: f.readyz},
-		{Method: http.MethodGet, Path: "/healthcheck", Listener: server.OnAPI | server.OnAdmin, Role: server.RoleNone, Handle: f.readyz}, // as in envoyproxy/ratelimit
+		// envoyproxy/ratelimit has this path for its health check.
+		{Method: http.MethodGet, Path: "/healthcheck", Listener: server.OnAPI | server.OnAdmin, Role: server.RoleNone, Handle: f.readyz},
 		{Method: http.MethodGet, Path: "/openapi.json", Listener: server.OnAPI, Role: server.RoleNone, Handle: f.describeAPI},
 	}
 	if f.config.ForwardAuth {

@@ -31,7 +31,7 @@ type backlog struct {
 
 const (
 	backlogUnits = 100
-	opening      = 10 * time.Millisecond // a crowd of connections opens with pauses
+	opening      = 10 * time.Millisecond // a burst of connections opens with pauses
 )
 
 func newBacklog(w *world) *backlog {

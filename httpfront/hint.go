@@ -9,7 +9,7 @@ import (
 	"weir/limiter"
 )
 
-// hints caches these headers.
+// hints caches the headers that direct a client to a better node.
 //
 // A client saves a hop between nodes if it sends a call to the node that owns the request's bucket. A hint is a header that names
 // that node.

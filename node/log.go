@@ -16,7 +16,7 @@ func throttled(log *slog.Logger) *slog.Logger {
 // throttle is a handler that logs each distinct warning and error at most once a minute. Two lines are the same if they have the
 // same message and subject. Messages are constants, and the subject is the attribute "node" or "bucket", or the host in "peer".
 // Lines at level info are throttled only if they name a peer, because unauthenticated clients can cause those. The attribute
-// "left_out" has the number of such lines that were left out in the previous minute.
+// "left_out" has the number of equal lines that were left out in the last earlier minute that had any throttled lines.
 type throttle struct {
 	slog.Handler
 	counts *lineCounts
@@ -47,7 +47,7 @@ type lineCounts struct {
 }
 
 // count counts a line. first is true if the line should be logged. leftOut is the number of equal lines that were left out in the
-// previous minute.
+// minute of r.before, which may be long ago.
 func (r *lineCounts) count(o lineKey, now time.Time) (leftOut int, first bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -42,7 +42,8 @@ type step struct {
 // perStep is the number of buckets, and of callers, that a finished step keeps.
 const perStep = 32
 
-// trim keeps only the perStep largest entries of each list, and the identities that belong to them.
+// trim keeps only the perStep largest entries of each list, and the identities that belong to them. It leaves Served alone, which
+// updateRejections bounds.
 func (s *step) trim() {
 	s.Buckets = s.Buckets.top(perStep)
 	s.Shadow = s.Shadow.top(perStep)

@@ -12,7 +12,7 @@ type Activity struct {
 	End      int64      `json:"end"`  // End is the Unix time at which the last step ends.
 	Allowed  []uint64   `json:"allowed"`
 	Refused  []uint64   `json:"refused"`
-	Degraded []uint64   `json:"degraded"` // Degraded counts both allowed and refused decisions.
+	Degraded []uint64   `json:"degraded"` // Degraded counts the degraded decisions, whether allowed or refused.
 	P50      []*float64 `json:"p50"`      // P50 is the median duration of calls in seconds, or null without calls.
 	P99      []*float64 `json:"p99"`
 	Minute   Minute     `json:"minute"`
@@ -130,11 +130,11 @@ type Top struct {
 	Seconds  int64    `json:"seconds"` // Seconds is the length of the history.
 	Callers  []Caller `json:"callers"`
 	Buckets  []Bucket `json:"buckets"`
-	Shadow   []Bucket `json:"shadow,omitempty"` // Shadow has what buckets in shadow mode would have refused.
+	Shadow   []Bucket `json:"shadow,omitempty"` // Shadow has the buckets in shadow mode that would have refused the most.
 	Keys     []Key    `json:"keys,omitempty"`
-	Unlisted []Route  `json:"unlisted,omitempty"`
+	Unlisted []Route  `json:"unlisted,omitempty"` // Unlisted has the busiest routes that the policy does not list.
 
-	Since time.Time `json:"since,omitzero"` // Since is where the lists begin, if no node remembers all Seconds.
+	Since time.Time `json:"since,omitzero"` // Since is when the lists begin. It is zero if they cover all Seconds.
 
 	Rejected []Rejection `json:"rejected,omitempty"`
 

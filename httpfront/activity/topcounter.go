@@ -63,7 +63,8 @@ func (s *counterSet) count(hash uint64) bool {
 	return false
 }
 
-// drain calls take for each key that was counted, and resets the counts. A reported count is never too high.
+// drain calls take for each key that was counted, and resets the counts. It subtracts what a key has inherited, so a reported
+// count is never too high, except by the few counts that a race in add can misplace.
 func (c *topCounter) drain(take func(hash uint64, label []byte, n uint64)) {
 	for i := range c {
 		s := &c[i]

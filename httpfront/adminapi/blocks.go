@@ -16,7 +16,7 @@ type CallerRef struct {
 // BlockRequest is the request of POST /v1/block.
 type BlockRequest struct {
 	CallerRef
-	For    string `json:"for"`
+	For    string `json:"for"` // For is the duration of the block, such as 1h.
 	Reason string `json:"reason"`
 	By     string `json:"by"`
 }

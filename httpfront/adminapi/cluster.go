@@ -4,16 +4,17 @@ import "weir/httpfront/activity"
 
 // PurgeRequest is the request of POST /v1/purge.
 type PurgeRequest struct {
-	UpTo   int64 `json:"up_to"`
+	UpTo   int64 `json:"up_to"` // UpTo makes the purge also drop older counters with at most so many units.
 	DryRun bool  `json:"dry_run"`
 }
 
 // Purged is the answer of POST /v1/purge.
 type Purged struct {
-	Counters  *int   `json:"counters"`
-	DryRun    bool   `json:"dry_run"`
-	Unreached int    `json:"unreached"` // Unreached counts the living members that missed the purge.
-	Names     int    `json:"names,omitzero"`
+	Counters *int `json:"counters"` // Counters is the number of counters that were dropped, or would be.
+	DryRun   bool `json:"dry_run"`
+	// Unreached counts the living members that did not answer, and so may still have such counters.
+	Unreached int    `json:"unreached"`
+	Names     int    `json:"names,omitzero"`      // Names is the number of unused names that were removed, or would be.
 	NamesKept string `json:"names_kept,omitzero"` // NamesKept says why the purge removes no names.
 }
 
@@ -21,9 +22,9 @@ func (p *Purged) IsComplete() bool { return p.Counters != nil }
 
 // Dismissed is the answer of POST /v1/dismiss.
 type Dismissed struct {
-	Partitions *int `json:"partitions"`
-	Unreached  int  `json:"unreached"` // Unreached counts the living members that may still report a loss.
-	Gaps       int  `json:"gaps,omitzero"`
+	Partitions *int `json:"partitions"`    // Partitions counts the partitions whose loss was dismissed.
+	Unreached  int  `json:"unreached"`     // Unreached counts the living members that may still report a loss.
+	Gaps       int  `json:"gaps,omitzero"` // Gaps counts the dismissed reports that lists of usage lack customers.
 
 	ReplacedQuotas int `json:"replaced_quotas,omitzero"`
 }

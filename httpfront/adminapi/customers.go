@@ -19,7 +19,7 @@ type OverridesSet struct {
 	Added     int  `json:"added"`
 	Changed   int  `json:"changed"`
 	Unchanged int  `json:"unchanged"`
-	Capacity  *int `json:"capacity"`
+	Capacity  *int `json:"capacity"` // Capacity is how many more overrides the cluster could hold before this call.
 	DryRun    bool `json:"dry_run"`
 	Written
 	Overrides []override.JSON `json:"overrides,omitzero"` // Overrides has all overrides of the subject, unless the request is a list.
@@ -32,7 +32,7 @@ func (s *OverridesSet) IsComplete() bool { return s.Capacity != nil }
 // because it ends a page by its size in bytes.
 type OverridePage[T any] struct {
 	Overrides []T      `json:"overrides"`
-	Next      string   `json:"next,omitzero"`
+	Next      string   `json:"next,omitzero"` // Next is the parameter "after" for the next page, or empty on the last page.
 	Warnings  []string `json:"warnings,omitzero"`
 }
 
@@ -50,11 +50,12 @@ func (r *OverrideRemoved) IsComplete() bool { return r.Storage != "" }
 
 // UsagePage is the answer of GET /v1/usage.
 type UsagePage struct {
-	Usage      []customers.Usage `json:"usage"`
-	Next       string            `json:"next,omitzero"`
-	Total      int               `json:"total"`
-	Parts      []string          `json:"parts,omitzero"`
-	Incomplete []string          `json:"incomplete"`
+	Usage []customers.Usage `json:"usage"`
+	// Next is the parameter "after" for the next page, or empty on the last page.
+	Next       string   `json:"next,omitzero"`
+	Total      int      `json:"total"`          // Total counts the rows of all pages.
+	Parts      []string `json:"parts,omitzero"` // Parts names the parts of the keys, for the columns of an export.
+	Incomplete []string `json:"incomplete"`     // Incomplete has the reasons why the list may lack customers or units.
 }
 
 func (p *UsagePage) IsComplete() bool { return p.Usage != nil }

@@ -31,11 +31,11 @@
 //
 // These are the steps of a call over HTTP, with their files in httpfront. Envoy's calls take only the third.
 //
-//  1. The listener bounds connections, and shares them among hosts (server/listener.go).
-//  2. Turnstiles pace bursts of connects, closes and dropped calls, so that heartbeats still run (server/turnstile.go).
+//  1. The listener bounds connections, and shares them among hosts (internal/server/listener.go).
+//  2. Turnstiles pace bursts of connects, closes and dropped calls, so that heartbeats still run (internal/server/turnstile.go).
 //     They admit 8,000 connections a second for each CPU, or 1,000 with TLS, so calls of a large burst can time out.
-//  3. The call joins the queue. If it must wait, it keeps only its body (server/queue.go).
-//  4. After a wait it runs on a worker, whose stack is deep already (server/workers.go).
+//  3. The call joins the queue. If it must wait, it keeps only its body (internal/server/queue.go).
+//  4. After a wait it runs on a worker, whose stack is deep already (internal/server/workers.go).
 //  5. Its takes are dropped if it is [Call.Abandoned]. A pause of the process counts as waiting (overload.go).
 //  6. After a long wait, a single take joins a group, which shares its messages to peers (group.go).
 //

@@ -58,16 +58,17 @@ type Queue struct {
 	idle             func() bool // idle reports whether the process could use more calls. It is called with mu held.
 	poll             func()      // poll waits until the readers of all readable connections are awake. It is nil without ReadAhead.
 
-	mu           sync.Mutex // mu protects the fields below.
-	running      int        // running is the units of the calls that have started, including those in held.
-	calls        int        // calls is the number of calls that have started and not finished.
-	freed        int        // freed is the units of the calls that have finished since the last poll.
-	held         int        // held is the units of the calls that have finished during the current poll. They stay in running until it ends.
-	polling      bool       // polling is true while a goroutine is in freeAfterPoll.
-	flows        flows      // flows holds the calls that wait.
-	idleTimerSet bool       // idleTimerSet is true while a timer is about to call useIdleTime.
-	turnedAway   uint64     // turnedAway counts the calls that were turned away because the queue was full.
-	overloaded   time.Time  // overloaded is when a call last started after a long wait, or was turned away. It is zero if none has.
+	mu      sync.Mutex // mu protects the fields below.
+	running int        // running is the units of the calls that have started, including those in held.
+	calls   int        // calls is the number of calls that have started and not finished.
+	freed   int        // freed is the units of the calls that have finished since the last poll.
+	// held is the units of the calls that have finished during the current poll. They stay in running until the poll ends.
+	held         int
+	polling      bool      // polling is true while a goroutine is in freeAfterPoll.
+	flows        flows     // flows holds the calls that wait.
+	idleTimerSet bool      // idleTimerSet is true while a timer is about to call useIdleTime.
+	turnedAway   uint64    // turnedAway counts the calls that were turned away because the queue was full.
+	overloaded   time.Time // overloaded is when a call last started after a long wait, or was turned away. It is zero if none has.
 }
 
 // New returns a queue for the CPUs of this process.

@@ -39,11 +39,11 @@ type Member struct {
 	Admin       string `json:"admin"`
 	RPC         string `json:"rpc"`
 	Version     string `json:"version"`
-	Owned       int    `json:"owned"`
-	Backed      int    `json:"backed"`
+	Owned       int    `json:"owned"`        // Owned counts the partitions that the member owns.
+	Backed      int    `json:"backed"`       // Backed counts the partitions of which it should hold the replica.
 	Circuit     string `json:"circuit"`      // Circuit is "open" while this node calls the replicas of the silent or slow member.
 	LiveBuckets *int64 `json:"live_buckets"` // LiveBuckets is nil if the member did not answer.
-	Policy      string `json:"policy"`
+	Policy      string `json:"policy"`       // Policy is the hash of the member's policy.
 }
 
 // Rollback says how far back the cluster can go, node by node, without losing counts.

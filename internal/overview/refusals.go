@@ -20,7 +20,7 @@ type Refusals struct {
 // Rejection has the requests of the last minute that were invalid because they lacked a value for a bucket.
 type Rejection struct {
 	Bucket   string `json:"bucket"`
-	Needs    string `json:"needs"`
+	Needs    string `json:"needs"` // Needs is the field that the requests lack.
 	Requests uint64 `json:"requests"`
 }
 

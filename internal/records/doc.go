@@ -2,7 +2,7 @@
 // does no I/O, and knows nothing of what the records mean.
 //
 // A set has one record for each table and key. The latest change wins, by the rules of [Change]. So all nodes end with the same
-// set, regardless of the order and the number of times in which they merge each other's records.
+// set, no matter in which order or how often they merge each other's records.
 //
 // # In a cluster
 //

@@ -100,7 +100,7 @@ func (r *Record) validate() error {
 // Size is the size of a table.
 type Size struct {
 	Records int // Records counts the records that were in force at the last sweep.
-	Markers int
+	Markers int // Markers counts the removed and expired records that the set still keeps.
 	Bytes   int // Bytes counts keys and values, and 48 more for each record or marker.
 }
 

@@ -43,8 +43,8 @@ func isGuarded(s string) bool {
 
 var truthValues = strings.Fields("true false wahr falsch vrai faux verdadero falso vero verdadeiro waar onwaar sant falskt prawda fałsz истина ложь")
 
-// mayChange reports whether a spreadsheet in some language may read s as a value, or an import may suspect that one has changed
-// it.
+// mayChange reports whether a spreadsheet in some language may read s as a value, or an import may mistake s for mojibake or for
+// a row of sums.
 func mayChange(s string) bool {
 	if strings.ContainsFunc(s, unicode.IsDigit) || slices.Contains(truthValues, strings.ToLower(s)) {
 		return true

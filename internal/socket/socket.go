@@ -32,7 +32,7 @@ type conn struct {
 // transfer is the state of the read or write in progress. It is reused, because a new closure for each call would allocate.
 type transfer struct {
 	sync.Mutex
-	try func(fd uintptr) (done bool)
+	try func(fd uintptr) (done bool) // try makes one system call with buf, and stores the result in n and err.
 	buf []byte
 	n   int
 	err error

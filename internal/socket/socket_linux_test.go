@@ -86,7 +86,8 @@ func TestLostPacketsAreRepeatedSoon(t *testing.T) {
 			if err == unix.ENOPROTOOPT { // before Linux 6.15
 				return
 			}
-			if got := (time.Duration(micros) * time.Microsecond).Round(10 * time.Millisecond); got != retransmitAfter { // Linux rounds to its ticks
+			// Linux rounds the time to its ticks.
+			if got := (time.Duration(micros) * time.Microsecond).Round(10 * time.Millisecond); got != retransmitAfter {
 				t.Errorf("got %v, %v, want %v", got, err, retransmitAfter)
 			}
 		})

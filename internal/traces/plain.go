@@ -108,7 +108,7 @@ func encodeAttributes(attributes []attribute.KeyValue) []*commonpb.KeyValue {
 			value.Value = &commonpb.AnyValue_BoolValue{BoolValue: a.Value.AsBool()}
 		case attribute.INT64:
 			value.Value = &commonpb.AnyValue_IntValue{IntValue: a.Value.AsInt64()}
-		default: // The spans of this package have only strings besides.
+		default: // All other attributes of this package's spans are strings.
 			value.Value = &commonpb.AnyValue_StringValue{StringValue: a.Value.String()}
 		}
 		out[i] = &commonpb.KeyValue{Key: string(a.Key), Value: value}

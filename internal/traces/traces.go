@@ -48,7 +48,7 @@ func New(to *Collector, node, version string, log *slog.Logger) *Tracer {
 			attribute.String("service.instance.id", node)),
 		resource.WithTelemetrySDK(),
 		resource.WithFromEnv()) // The environment comes last, so that it overrides the other attributes.
-	if err != nil { // attributes still has the valid ones.
+	if err != nil { // After an error, attributes still has the valid attributes.
 		log.Warn("the environment has invalid attributes for traces; they are ignored", "error", err,
 			"hint", "check OTEL_RESOURCE_ATTRIBUTES")
 	}
@@ -91,7 +91,7 @@ type Span struct {
 
 	tracer    trace.Tracer
 	span      trace.Span
-	forwarded atomic.Bool
+	forwarded atomic.Bool // forwarded is true once the call has asked another node.
 }
 
 type spanKey struct{}

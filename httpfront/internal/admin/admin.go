@@ -52,7 +52,7 @@ type Config struct {
 	CertificateExpiry func() time.Time           // CertificateExpiry returns zero without TLS.
 	WebhookStats      func() webhook.Stats       // WebhookStats may be nil.
 	Tokens            *tokens.Set                // Tokens may be nil.
-	Queue             *admission.Queue           // Queue is read only for metrics. It may be nil.
+	Queue             *admission.Queue           // Queue supplies statistics for Metrics and Activity. It may be nil.
 }
 
 // Admin serves the endpoints for operators.

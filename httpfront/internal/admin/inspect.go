@@ -76,7 +76,8 @@ func (a *Admin) inspectRequest(r *server.Request, add addBucket) (decision []byt
 	}
 	request.Action, request.Hold, request.ReservedAt = "peek", "", ""
 	request.Namespace = r.Namespace
-	// The operator's flags may differ from the customer's plan. They must not rescale the part of the limit that is used.
+	// The operator's flags may differ from the customer's plan. Known keeps this peek from moving the used part of the limit to
+	// the window of another plan.
 	request.Known = true
 	var b limiter.Batch
 	item := b.Add(&request)

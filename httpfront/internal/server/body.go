@@ -15,8 +15,8 @@ const MaxBodyBytes = 4 << 20
 
 const (
 	shortBody     = 8 << 10  // fasthttp reads at most so many bytes of a body before it calls the handler.
-	keptBuffer    = 64 << 10 // This is the smallest buffer for a long body. Hundreds of requests fit.
-	maxLongBodies = 64 << 20 // This bounds the sum of all buffers for long bodies.
+	keptBuffer    = 64 << 10 // keptBuffer is the smallest buffer for a long body. Hundreds of requests fit.
+	maxLongBodies = 64 << 20 // maxLongBodies bounds the sum of all buffers for long bodies.
 )
 
 // longBuffers allocates buffers for bodies longer than shortBody, and limits their sum.

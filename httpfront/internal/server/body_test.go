@@ -94,7 +94,7 @@ func TestLimitsMemoryOfUnfinishedBodies(t *testing.T) {
 		n := start(t, lan, 0)
 		dial := func() *apitest.Conn { return n.dial(n.api) }
 		free := func() int64 {
-			time.Sleep(groupPause) // with one CPU, these connections are a crowd
+			time.Sleep(groupPause) // with one CPU, these connections are a burst
 			synctest.Wait()
 			return n.server.bodies.free.Load()
 		}

@@ -40,8 +40,8 @@ func (s *Server) browserProblem(e *Endpoint, r *http.Request) *Problem {
 // typeBytes is the type of a body that a raw handler reads as a stream.
 const typeBytes = "application/octet-stream"
 
-// typeProblem returns a problem unless a POST has a type that needs a CORS preflight. Browsers let any page post the other types
-// without asking the server first.
+// typeProblem returns a problem unless a POST has the type JSON, or typeBytes for a raw handler. Both types need a CORS
+// preflight, whereas browsers let any page post a form or plain text without asking the server first.
 func typeProblem(e *Endpoint, r *http.Request) *Problem {
 	wanted := TypeJSON
 	if e.Raw != nil {

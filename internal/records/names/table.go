@@ -186,7 +186,7 @@ func (t *table) matching(signature uint32) iter.Seq[[]Name] {
 
 const prefetched = 64
 
-// prefetch loads the names of the next prefetched cells into the CPU cache, so that their cache misses overlap. That saves a
+// prefetch loads the names of up to 64 cells, from first on, into the CPU cache, so that their cache misses overlap. That saves a
 // search among 300,000 names a third of its CPU time, measured by running builds with and without it at the same time.
 func (a *arrays) prefetch(first int) {
 	var sum byte

@@ -22,7 +22,7 @@ type JSON struct {
 	Blocked    bool             `json:"blocked,omitzero"`
 
 	Until  string `json:"until,omitzero"`
-	For    string `json:"for,omitzero"` // For appears only in requests.
+	For    string `json:"for,omitzero"` // For is a duration that sets Until. It appears only in requests.
 	Reason string `json:"reason,omitzero"`
 	By     string `json:"by,omitzero"`
 
@@ -33,9 +33,9 @@ type JSON struct {
 
 	Verified bool `json:"verified,omitzero"` // Verified is true if By is the name of a token.
 
-	At    string   `json:"at,omitzero"`
-	Hash  string   `json:"subject_hash,omitzero"`
-	Inert []string `json:"inert,omitzero"`
+	At    string   `json:"at,omitzero"`           // At is when the override was set.
+	Hash  string   `json:"subject_hash,omitzero"` // Hash is the hash by which the log names the subject.
+	Inert []string `json:"inert,omitzero"`        // Inert describes the parts that the policy cannot apply.
 
 	Overruled  []string `json:"overruled,omitzero"`   // Overruled has the parts over which other overrides take precedence.
 	EachPeriod []string `json:"each_period,omitzero"` // EachPeriod has the buckets in which the extra outlasts the running period.

@@ -48,7 +48,7 @@ type result struct {
 
 // Loaded describes the file that Open found.
 type Loaded struct {
-	Found   bool
+	Found   bool  // Found is true if the file exists and was loaded.
 	Skipped int64 // Skipped counts the bytes of a torn write, or of damage.
 	Damaged bool  // Damaged says that saved records may be missing. The file is then kept with [DamagedSuffix].
 }
