@@ -45,9 +45,9 @@ func behindClock(peer, sent, received time.Time) time.Duration {
 	return 0
 }
 
-// describeClock returns the text of the clock's fault. behind has the time by which this node's clock is behind each other
-// member's. There is a fault only if more than half of them exceed allowed in the same direction. So of three nodes, only the one
-// with the wrong clock reports it. Of two nodes, both do.
+// describeClock returns the text of the clock's fault, or "". behind has the time by which this node's clock is behind each other
+// member's. There is a fault only if more than half of them exceed allowed in the same direction. So among three nodes, only the
+// node with the wrong clock reports it. Of two nodes, both do.
 func describeClock(behind []time.Duration, allowed time.Duration) string {
 	if len(behind) == 0 {
 		return ""

@@ -56,7 +56,7 @@ func (s *storage) moveSideFiles(configured statefiles.Paths, now func() time.Tim
 	return nil
 }
 
-// isOtherFile reports whether there is a file at path that is not the one at target.
+// isOtherFile reports whether there is a file at path, and target is not that same file.
 func isOtherFile(path, target string) bool {
 	file, err := os.Stat(path)
 	if err != nil {

@@ -33,7 +33,7 @@ type fileFaults struct {
 	node *Node
 
 	mu    sync.Mutex
-	texts [fileProblems]string // texts describes each problem, and is empty for one that the node does not have. mu protects it.
+	texts [fileProblems]string // texts describes each problem that the node has, and is empty for the others. mu protects it.
 }
 
 // set reports a problem, or ends it if the text is empty.

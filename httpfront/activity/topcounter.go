@@ -21,7 +21,7 @@ type counterSet struct {
 	hashes    [counterWays]atomic.Uint64 // hashes has the key in each position, or 0 if the position is free.
 	counts    [counterWays]atomic.Uint64
 	mu        sync.Mutex          // mu is held to change hashes, and protects the fields below.
-	inherited [counterWays]uint64 // inherited has the count that each key took over from the one it replaced. drain subtracts it.
+	inherited [counterWays]uint64 // inherited has the count that each key took over from its predecessor. drain subtracts it.
 	labels    [counterWays][]byte
 }
 

@@ -11,7 +11,7 @@
 // of a network split can write. A batch is validated as a whole but stored record by record, so a batch that got no answer may
 // have applied in part.
 //
-// Nodes compare their records once a second, and fetch what they lack. A starting node stays unready until it has the
+// Nodes compare their records once a second, and fetch the missing ones. A starting node stays unready until it has the
 // overrides, unless the nodes that have them are silent for 3 seconds.
 //
 // # Bounds

@@ -20,8 +20,8 @@ func (c Change) Compare(other Change) int {
 	return cmp.Or(cmp.Compare(c.At, other.At), cmp.Compare(c.By, other.By))
 }
 
-// After returns c, delayed as far as needed to win over previous. It returns no instant beyond latest,
-// the last one that the set's decoder accepts.
+// After returns c, delayed as far as needed to win over previous. It returns no instant beyond latest, which is the last instant
+// that the set's decoder accepts.
 func (c Change) After(previous Change, latest int64) Change {
 	c.At = min(max(c.At, previous.At+1), latest)
 	return c

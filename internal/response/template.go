@@ -15,7 +15,7 @@ import (
 type Format struct {
 	Always  bool     // Always says that every caller gets the X-RateLimit headers.
 	Headers []Header // Headers replaces the X-RateLimit headers, unless it is nil.
-	Fewest  bool     // Fewest makes the tightest bucket the one with the fewest units left, instead of the smallest fraction left.
+	Fewest  bool     // Fewest chooses the tightest bucket by the fewest units left, instead of the smallest fraction left.
 
 	Status         int // Status is the status of refusals, or 0 for the default.
 	RefusalHeaders []Header

@@ -12,8 +12,7 @@ import (
 	"weir/ring"
 )
 
-// severity returns the rank of a kind of fault. A fault that changes decisions now ranks higher than one that may change them
-// later.
+// severity returns the rank of a kind of fault. Faults that change decisions now rank above faults that may change them later.
 func severity(kind faults.Kind) int {
 	return slices.Index([]faults.Kind{
 		faults.Certificate, faults.Credentials, faults.Policy, faults.Snapshot, faults.InMemory, faults.Records, faults.NearBound, faults.Clock,

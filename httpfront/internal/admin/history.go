@@ -55,7 +55,7 @@ func (a *Admin) describeSession(r *server.Request) server.Answer {
 	return answer(session)
 }
 
-// logAuthor returns the author of a request, for the log.
+// logAuthor returns the author of a request as a log attribute.
 func logAuthor(r *server.Request) slog.Attr {
 	origin, _ := r.Origin() // Only the reason can be invalid, and the log does not need it.
 	return origin.Attr()

@@ -29,7 +29,7 @@ type JSON struct {
 	// UntilPeriodEnd is only in requests. The node sets Until to the end of the customer's running period.
 	UntilPeriodEnd bool `json:"until_period_end,omitzero"`
 
-	// A node ignores the following fields in a request, so that it accepts what it has listed.
+	// A node ignores the following fields in a request, so that a listed override can be sent back unchanged.
 
 	Verified bool `json:"verified,omitzero"` // Verified is true if By is the name of a token.
 

@@ -136,7 +136,7 @@ func (d *disk) compact() error {
 	return nil
 }
 
-// rewrite replaces the file with one that has the whole set. After an error, either the old file or the new one is in place.
+// rewrite writes the whole set to a new file, which replaces the old file. After an error, either of the two is in place.
 func (d *disk) rewrite() error {
 	var id fileID
 	rand.Read(id[:])
