@@ -89,7 +89,7 @@ func TestByteOrderMarkKeepsTheSecret(t *testing.T) {
 	}
 }
 
-func TestConstructorsBackUpAndSpend(t *testing.T) {
+func TestConstructorsReplicateAndSpend(t *testing.T) {
 	t.Parallel()
 	n, err := openAlone(t, DefaultConfig())
 	if err != nil {

@@ -2,7 +2,7 @@ package ring
 
 import "testing"
 
-func TestPrimaryOwnsAllAndTheRingOfTheOthersBacksUp(t *testing.T) {
+func TestPrimaryOwnsAllAndTheRingOfTheOthersHasTheReplicas(t *testing.T) {
 	all := NewView([]Member{
 		{Name: "a", State: Active}, {Name: "b", State: Active}, {Name: "c", State: Active}, {Name: "d", State: Active}, {Name: "e"},
 	})

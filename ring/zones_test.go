@@ -103,7 +103,7 @@ func TestZonesMoveLittleWhenMembersChange(t *testing.T) {
 	}
 }
 
-func TestOnlyActiveMembersBackUpOtherZones(t *testing.T) {
+func TestOnlyActiveMembersHaveReplicasForOtherZones(t *testing.T) {
 	members := inZones(numbered(5), "aabbb").Members()
 	members[2].State, members[3].State = ring.Failed, ring.Joining
 	v := ring.NewView(members).Without([]string{"n5"})

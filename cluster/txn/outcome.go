@@ -104,7 +104,7 @@ func (g *group) keep(reply *Reply, round *Round) {
 			if o.NoCapacity {
 				t.Degraded = true
 				o.Remedy = o.Remedy.If(!reply.Unreached) // A refund goes to the holder, but these units are on this node.
-				round.withoutRoom(&t.Checks[g.from+i], o)
+				round.withoutCapacity(&t.Checks[g.from+i], o)
 			} else if reply.Unreached {
 				o.Cause = DecidedAlone
 			}
@@ -120,9 +120,9 @@ func (g *group) keep(reply *Reply, round *Round) {
 	}
 }
 
-// withoutRoom completes the outcome of a check whose result has the flag NoCapacity, by the round's OnFull. Only an approximate
+// withoutCapacity completes the outcome of a check whose result has the flag NoCapacity, by the round's OnFull. Only an approximate
 // count refuses with a wait.
-func (r *Round) withoutRoom(c *leaky.Check, o *Outcome) {
+func (r *Round) withoutCapacity(c *leaky.Check, o *Outcome) {
 	o.Cause = Full
 	refuses := !o.Allowed || o.ShadowRefused
 	switch {

@@ -50,7 +50,7 @@ func TestPausedHolderAsksAllIfItsReplicaHasNoCopy(t *testing.T) {
 
 func TestPausedHolderYieldsToANewerReplica(t *testing.T) {
 	a := surveyingA(t).findsNothingAt("B", "D").finds("C", roleReplica, 3, "B")
-	a.is(roleCopy, 3, "C").sends("suggestTakeover to C, currentHolder to B, mergeBuckets to C")
+	a.is(roleCopy, 3, "C").sends("suggestTakeover to C, currentHolder to B, mergeCounts to C")
 }
 
 func TestPausedHolderYieldsToANewerHolderThatOthersName(t *testing.T) {

@@ -47,14 +47,14 @@ func TestHolderNeverDropsItsCopy(t *testing.T) {
 func TestCopyIsNeitherDroppedNorReplacedBeforeItIsMerged(t *testing.T) {
 	mergingA(t).gets("B", dropCopy, 3, fresh).is(roleCopy, 3, "B")
 	mergingA(t).receives("B", rpc.Message{Kind: update, Flags: flagNewCopy, Epoch: 3, Number: fresh}).sends("")
-	replicaB(t).receives("C", rpc.Message{Kind: dropCopy, Epoch: 3, Number: 1, Stamp: rpc.Stamp{Lineage: 7}}).sends("mergeBuckets to C")
+	replicaB(t).receives("C", rpc.Message{Kind: dropCopy, Epoch: 3, Number: 1, Stamp: rpc.Stamp{Lineage: 7}}).sends("mergeCounts to C")
 }
 
 func TestUnmergedCopyFollowsTheLease(t *testing.T) {
-	mergingA(t).gets("C", update, 4, 1).sends("mergeBuckets to C")
-	mergingA(t).hears("B", currentHolder, 4, "C").sends("mergeBuckets to C")
-	mergingA(t).hears("B", notHolder, 4, "C").sends("mergeBuckets to C")
-	mergingA(t).waits(newsLifetime+Beat).finds("B", roleGranting, 4, "C").sends("askStatus to C, mergeBuckets to C")
+	mergingA(t).gets("C", update, 4, 1).sends("mergeCounts to C")
+	mergingA(t).hears("B", currentHolder, 4, "C").sends("mergeCounts to C")
+	mergingA(t).hears("B", notHolder, 4, "C").sends("mergeCounts to C")
+	mergingA(t).waits(newsLifetime+Beat).finds("B", roleGranting, 4, "C").sends("askStatus to C, mergeCounts to C")
 }
 
 func TestStaleNewsDoesNotRedirectAMerge(t *testing.T) {

@@ -58,7 +58,7 @@ func TestLeavingNodeOpensNothingWhileOthersMayHold(t *testing.T) {
 }
 
 func TestOwnerCollectsCopiesBeforeItOpens(t *testing.T) {
-	searchingC(t).findsNothingAt("A", "B").finds("D", roleCopy, 1, "").is(roleRecovering, 2, "C").sends("askBuckets to D")
+	searchingC(t).findsNothingAt("A", "B").finds("D", roleCopy, 1, "").is(roleRecovering, 2, "C").sends("askCounts to D")
 }
 
 func TestOwnerAsksTheNewestReplicaToTakeOver(t *testing.T) {

@@ -308,7 +308,7 @@ func (w *world) allowLoss(n *node, p *Partition, lost bool) {
 // messageNames are the names of the messages.
 var messageNames = []string{"?", "ping", "pong", "update", "revokeReplica", "dropCopy", "offerLease", "grantLease", "askStillHolder",
 	"updateReceived", "copyMissing", "replicaRevoked", "copyDropped", "offerAccepted", "grantAccepted", "grantRefused", "stillHolder",
-	"askCopyNeeded", "notHolder", "currentHolder", "mergeBuckets", "mergeReceived", "askStatus", "statusReply", "askBuckets",
+	"askCopyNeeded", "notHolder", "currentHolder", "mergeCounts", "mergeReceived", "askStatus", "statusReply", "askCounts",
 	"suggestTakeover"}
 
 func (w *world) send(from *node, m Outgoing) {
