@@ -38,7 +38,8 @@ func (a *attempt) gotConn(got httptrace.GotConnInfo) {
 	if a.body == nil {
 		return
 	}
-	a.stopWatching = context.AfterFunc(upstream.open, a.body.interruptSoon) // the transport would wait for the next byte for ever
+	// The transport would wait for the body's next byte for ever.
+	a.stopWatching = context.AfterFunc(upstream.open, a.body.interruptSoon)
 	if a.request.Header["Expect"] == nil {
 		upstream.collect(cmp.Or(visitOf(a.request).proxy.config.collectTime, defaultCollectTime))
 	}
@@ -58,10 +59,10 @@ func (a *attempt) wroteBody(wrote httptrace.WroteRequestInfo) {
 	}
 }
 
-// awaitAnswer lets a request get its answer although the visitor has broken off. An application that ignores the body is
-// still at work, so it must keep its slots. By itself, the transport would close the connection.
+// awaitAnswer lets a request get its answer although the visitor has broken off its body. An application that ignores the body is
+// still at work, so the request must keep its slots. By itself, the transport would close the connection.
 //
-// HTTP/2 has no such way: it cannot end a body early without either completing it or losing the answer.
+// HTTP/2 does not allow this: it cannot end a body early without either completing it or losing the answer.
 func (a *attempt) awaitAnswer() {
 	closeWrite(a.conn) // if that fails, so does the transport's read
 	select {

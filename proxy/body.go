@@ -13,7 +13,8 @@ import (
 // defaultStallTime is how long a body may stall once the application or the visitor has gone.
 const defaultStallTime = time.Second
 
-// A body is that of a visitor's request, on its way to the application.
+// A body is the body of a visitor's request, on its way to the application. It notes how it has ended, which decides whose fault
+// a failure is.
 type body struct {
 	request   *http.Request
 	stallTime time.Duration
@@ -24,8 +25,8 @@ type body struct {
 const (
 	notEnded int32 = iota
 	complete
-	broken  // by the visitor
-	dropped // by the transport, because the application has answered or gone
+	broken  // The visitor has left, or sent a malformed body.
+	dropped // The transport has closed the body, because the application has answered or gone.
 )
 
 var errBodyEnded = errors.New("the request's body has ended early")
@@ -53,7 +54,7 @@ func (b *body) Close() error {
 	if !b.endAs(dropped) {
 		return nil
 	}
-	if !b.isStream() { // its own Close would wait for the rest
+	if !b.isStream() { // With HTTP/1, the request's own Close would wait for the rest of the body.
 		b.interruptSoon()
 		return nil
 	}
@@ -67,14 +68,15 @@ func (b *body) endAs(end int32) (isFirst bool) { return b.end.CompareAndSwap(not
 func (b *body) interruptSoon() {
 	time.AfterFunc(b.stallTime, func() {
 		b.endAs(broken)
-		if !b.isComplete() { // so the connection serves no further request
+		if !b.isComplete() { // The connection then serves no further request.
 			connOf(b.request).interruptRead()
 		}
 	})
 }
 
-// cancelIfStalled is for a stream of HTTP/2 whose visitor has left. The transport gives the request up at once if it reads
-// that the body is incomplete. But it does not read while the application takes no more.
+// cancelIfStalled calls cancel after stallTime, unless the body has ended by then. It is for a stream of HTTP/2 whose visitor has
+// left. The transport gives such a request up as soon as it reads that the body is incomplete, but it does not read while the
+// application accepts no more.
 func (b *body) cancelIfStalled(cancel func()) *time.Timer {
 	return time.AfterFunc(b.stallTime, func() {
 		if b.endAs(broken) {
@@ -98,7 +100,7 @@ func (v *visit) HasLostVisitor() bool {
 	return v.hasUnreadBody() && socket.Closed(connOf(v.request).Conn)
 }
 
-// hasUnreadBody reports whether a part of the body stands before the connection's next request.
+// hasUnreadBody reports whether a part of an HTTP/1 body must still be read before the connection can carry another request.
 func (v *visit) hasUnreadBody() bool {
 	if v.request.ProtoMajor != 1 || v.request.ContentLength == 0 {
 		return false

@@ -69,7 +69,8 @@ func copyOnce(to io.Writer, from io.Reader, buffer []byte) (int, error) {
 	return n, cmp.Or(writeErr, readErr)
 }
 
-// A tunnel is the visitor's side of a WebSocket. Without its methods, [httputil.ReverseProxy] would keep two large buffers.
+// A tunnel is the visitor's side of a WebSocket. Without its methods ReadFrom and WriteTo, [httputil.ReverseProxy] would keep two
+// large buffers for it.
 type tunnel struct{ *conn }
 
 // ReadFrom implements [io.ReaderFrom].

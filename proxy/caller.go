@@ -19,7 +19,8 @@ import (
 	"weir/policy/fastjson"
 )
 
-// A node hangs up on a very long call, which would look like an outage. Limit bounds the other fields.
+// These constants bound the bytes of two fields, and Limit bounds the others. A node hangs up on a very long call, which would
+// look like an outage.
 const (
 	maxAddress = 100
 	maxFlags   = 8 << 10 // a list of groups may be long
@@ -27,7 +28,8 @@ const (
 
 const maxLoggedName = 100
 
-// Headers has the header of each field of a request to weir: ip, account, flags, scopes, key or params.NAME.
+// Headers maps each field of a request to weir to the header that supplies it. The fields are ip, account, flags, scopes, key and
+// params.NAME.
 type Headers map[string]string
 
 // ParseHeaders reads pairs such as key=Authorization.
@@ -73,7 +75,7 @@ func validateField(field string, trustedHops int) error {
 // has not counted.
 func (h Headers) areAmbiguousIn(sent http.Header) bool {
 	for field, name := range h {
-		if field == "ip" { // a list, whose end the trusted proxies write
+		if field == "ip" { // This header is a list, whose end the trusted proxies write.
 			continue
 		}
 		if len(sent[name]) > 1 {
@@ -102,11 +104,11 @@ func variableOf(header string) string {
 	}, header)
 }
 
-// describe completes the request to weir.
+// describe completes the request to weir. It is Limit's option Prepare.
 func (p *Proxy) describe(r *http.Request, to *weir.Request) (limited bool) {
 	v := visitOf(r)
 	to.Method = v.request.Method
-	to.Path = v.path // Limit would escape it anew
+	to.Path = v.path // Limit would escape the path again.
 	to.FailsClosed = p.config.Closed != nil && p.config.Closed.MayMatch(to.Method, to.Path)
 	to.Preflight = v.isPreflight
 	if p.config.TrustedHops > 0 {
@@ -121,7 +123,7 @@ func (p *Proxy) describe(r *http.Request, to *weir.Request) (limited bool) {
 		case "ip", "flags", "scopes":
 		case "account":
 			to.Caller.Account = value
-		case "key": // nobody has verified it, so it is no account: each invented one would get a fresh limit
+		case "key": // The key is not verified, so it cannot be the account: each invented key would get a fresh limit.
 			to.Params[apikey.Param] = v.keyParam(to.Caller.IP)
 		default:
 			if forwarded.IsHostHeader(name) {
@@ -178,7 +180,8 @@ func (p *Proxy) firstNames(all iter.Seq[string]) (names []string) {
 	return names
 }
 
-// WarnsOfProxies turns off the warning of Limit about a proxy in front, whose remedy is for programs. describe has its own.
+// WarnsOfProxies turns off Limit's warning about a proxy in front, whose remedy names Go options. describe logs a warning that
+// names the flag instead.
 func (*visit) WarnsOfProxies() {}
 
 // isNearby reports whether an address is on this machine or in a private network, as that of a site's own proxy is.

@@ -32,8 +32,8 @@ type conn struct {
 	hasGoAway    atomic.Bool // hasGoAway says that goAway has asked the peer to close the connection.
 	isClosing    atomic.Bool // isClosing says that Close was called. The connection lingers until abort.
 
-	// lanes.mu protects the following two fields.
-	h2c   *h2cTransport // lane carries the connection's calls to an application of h2c. It is valid while calls is above 0.
+	// h2cPool.mu protects the following two fields.
+	h2c   *h2cTransport // h2c carries the connection's calls to an application of h2c. It is valid while calls is above 0.
 	calls int           // calls counts those calls under way.
 
 	// [longHeads] bounds the memory of heads with the following fields.
@@ -86,17 +86,18 @@ func (c *conn) Read(p []byte) (int, error) {
 // isSilentFor reports whether the server has waited that long for the next byte.
 func (c *conn) isSilentFor(d time.Duration) bool {
 	since := c.waitingSince.Load()
-	waited := now() - max(since, c.quietSince.Load()) // the server also reads during requests
+	waited := now() - max(since, c.quietSince.Load()) // The server also reads during requests, but that time is no silence.
 	if since == 0 || waited < int64(d) {
 		return false
 	}
-	if socket.HasData(c.Conn) { // on a busy machine, Read learns of it late
+	if socket.HasData(c.Conn) { // On a busy machine, Read returns only a while after data has arrived.
 		return false
 	}
-	return c.waitingSince.Load() == since // or Read has just taken the data
+	return c.waitingSince.Load() == since // Read may just have taken the data.
 }
 
-// beginRequest reports whether the request may begin. If not, the connection is closed.
+// beginRequest reports whether the request may begin. If not, its head has exceeded the memory for heads, and the connection is
+// closed.
 func (c *conn) beginRequest(r *http.Request, isHTTP1 bool) bool {
 	if isHTTP1 {
 		c.isHTTP1.Store(true)
@@ -116,13 +117,14 @@ func (c *conn) endRequest() {
 // isActive reports whether the server has a request's head, and has not yet sent the whole response.
 func (c *conn) isActive() bool { return http.ConnState(c.state.Load()) == http.StateActive }
 
-// isIdleHTTP2 reports whether the connection speaks HTTP/2, and has no stream. One of HTTP/1 is idle only after a request.
+// isIdleHTTP2 reports whether the connection speaks HTTP/2, and has no stream. A connection of HTTP/1 is idle only after a
+// request, which sets isHTTP1.
 func (c *conn) isIdleHTTP2() bool {
 	return http.ConnState(c.state.Load()) == http.StateIdle && !c.isHTTP1.Load()
 }
 
-// CloseWrite lets net/http send its last answer before it closes, and ends one direction of a WebSocket. The other
-// direction ends after the time of lingering, or a silent peer would keep its place and its slots for ever.
+// CloseWrite lets net/http send its last answer before it closes, and ends one direction of a WebSocket. The other direction ends
+// after lingerTime. Otherwise a silent peer would keep its place and its slots for ever.
 func (c *conn) CloseWrite() error {
 	return errors.Join(closeWrite(c.Conn), c.SetReadDeadline(time.Now().Add(c.listener.lingerTime)))
 }
@@ -140,7 +142,7 @@ func (c *conn) Close() error {
 	if !c.isClosing.Swap(true) {
 		c.awaitsHead.Store(false)
 		c.listener.heads.release(c)
-		go func() { // abort ends it
+		go func() { // The goroutine ends at the read deadline, or with abort.
 			defer c.abort()
 			if c.CloseWrite() == nil {
 				io.Copy(io.Discard, c)

@@ -32,8 +32,9 @@ func deductWait(h http.Header, waited time.Duration) {
 	}
 }
 
-// millisLeft returns what a wait leaves of the timeout in a header's values, and at least 1. impliedUnit is for a header
-// that names no unit. It returns false unless there is exactly one valid timeout, so the application judges all others.
+// millisLeft returns the milliseconds that remain of the timeout in a header after a wait, and at least 1. impliedUnit is for a
+// header that names no unit. ok is false unless the header has exactly one valid timeout, so that the application judges any
+// other value.
 func millisLeft(values []string, impliedUnit string, waited time.Duration) (millis string, ok bool) {
 	if len(values) != 1 {
 		return "", false

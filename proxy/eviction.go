@@ -9,15 +9,17 @@ import (
 	"weir/internal/socket"
 )
 
-// A proxy in front loses a POST that crosses the close of an idle connection of HTTP/1. The shorter a connection has
-// rested, the likelier that is. So the next response makes room instead, with Connection: close. A silent connection
-// does only if no response comes within the grace, or if it is out of use.
+// At the bound on connections, the listener must close one for each new one. But a proxy in front loses a POST that crosses the
+// close of an idle connection of HTTP/1. The shorter a connection has rested, the likelier that is. So the listener prefers to
+// end the connection of the next response, with Connection: close. It closes a silent connection only if no response comes within
+// the grace, or if that connection is out of use.
 const (
-	defaultSilence = time.Second // the least before a proxy's connection is closed
-	outOfUse       = 10          // times that silence
+	defaultSilence = time.Second // defaultSilence is the shortest silence after which a proxy's connection is closed.
+	outOfUse       = 10          // outOfUse is the multiple of that silence after which a connection is out of use.
 )
 
-// evict ends a connection that can be spared, for a new one that has waited so long.
+// evict ends a connection that can be spared, or asks for one to end. waited is how long the new connection has waited for its
+// place.
 func (l *listener) evict(waited time.Duration) {
 	if !l.isBehindProxy {
 		if c := l.findQuiet(); c != nil {
@@ -30,33 +32,35 @@ func (l *listener) evict(waited time.Duration) {
 	case c == nil:
 		l.wantsEviction.Store(true)
 	case c.hasGoAway.Load():
-		c.Close() // gently, because the peer may still be reading a response, and sending pings
+		c.Close() // The close lingers, because the peer may still be reading a response, and sending pings.
 	case c.isIdleHTTP2():
 		c.goAway()
 	case c.isSilentFor(outOfUse * l.silence):
 		c.abort()
 	case waited < l.patience:
 		l.wantsEviction.Store(true)
-	case c.isSilentFor(l.silence): // or a request has arrived during the search
+	case c.isSilentFor(l.silence): // A request may have arrived during the search.
 		c.abort()
 	}
 }
 
-// volunteersForEviction reports whether the connection of a request should end with its response.
+// volunteersForEviction reports whether the connection of a request should end with its response, because a new connection waits.
+// Only one response for each wish of the listener does so.
 func (v *visit) volunteersForEviction() bool {
 	wantsEviction := &v.proxy.listener.wantsEviction
 	return v.request.ProtoMajor == 1 && wantsEviction.Load() && wantsEviction.Swap(false)
 }
 
-// findQuiet returns a visitor's connection to close, or nil. Of those without a request, it takes the host with the most
-// connections, and then the one that has been quiet longest. It awaits no silence, which a visitor could break for ever.
+// findQuiet returns a visitor's connection to close, or nil. Among the connections without a request, it prefers the host with
+// the most connections, and then the connection that has been quiet longest. It does not require silence, which a visitor could
+// break for ever.
 func (l *listener) findQuiet() (found *conn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var most int
 	var oldest int64
 	for c := range l.conns {
-		sendsAllowedResponse := c.isAllowed.Load() && c.isActive() // its end may outlast the handler
+		sendsAllowedResponse := c.isAllowed.Load() && c.isActive() // The end of a response may outlast its handler.
 		if c.requests.Load() > 0 || sendsAllowedResponse {
 			continue
 		}
@@ -74,8 +78,8 @@ func (l *listener) findQuiet() (found *conn) {
 	return found
 }
 
-// findSilent returns a proxy's connection to close, or nil. Of the silent ones, it takes the one that has been idle
-// longest, because a proxy reuses the others first.
+// findSilent returns a proxy's connection to close, or nil. It takes the silent connection that has been idle longest, because a
+// proxy reuses the others first.
 func (l *listener) findSilent() (found *conn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -102,6 +106,8 @@ func (c *conn) flushesHTTP2() bool { return c.isIdleHTTP2() && socket.HasUnsent(
 // call that crosses it is still served. net/http can send it only on all connections at once.
 func (c *conn) goAway() {
 	c.hasGoAway.Store(true)
-	c.waitingSince.Store(now())                                                      // the peer has the time of a further silence for that
-	go http2.NewFramer(c.Conn, nil).WriteGoAway(math.MaxInt32, http2.ErrCodeNo, nil) // abort ends it
+	// The peer gets another period of silence to close the connection.
+	c.waitingSince.Store(now())
+	// If the write blocks, abort ends it.
+	go http2.NewFramer(c.Conn, nil).WriteGoAway(math.MaxInt32, http2.ErrCodeNo, nil)
 }

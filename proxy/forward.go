@@ -26,10 +26,10 @@ func (p *Proxy) forward(w http.ResponseWriter, r *http.Request) {
 	permit := weir.PermitFrom(r.Context())
 	d := permit.Decision()
 	v.limits = maps.Clone(w.Header())
-	clear(w.Header()) // a 1xx would send them, and then erase them
+	clear(w.Header()) // A 1xx response would send weir's headers, and then erase them.
 	if r.ContentLength != 0 {
 		v.body = &body{request: r, stallTime: cmp.Or(p.config.stallTime, defaultStallTime)}
-		defer v.body.Close() // the transport may outlast the handler, but must not read after it
+		defer v.body.Close() // The transport may outlast the handler, but must not read after it.
 	}
 	if d.Hold != "" || slices.ContainsFunc(d.Refundable, refundsAfterLeaving) {
 		v.answered = make(chan struct{})
@@ -42,7 +42,7 @@ func (p *Proxy) forward(w http.ResponseWriter, r *http.Request) {
 	}
 	hasEnded := false
 	defer func() {
-		if !hasEnded { // the response has broken off. Without its beginning, nginx would repeat the request
+		if !hasEnded { // The response has broken off. If nginx did not get its beginning, it would repeat the request.
 			http.NewResponseController(w).Flush()
 		}
 	}()
@@ -50,11 +50,12 @@ func (p *Proxy) forward(w http.ResponseWriter, r *http.Request) {
 	reverse.BufferPool = v
 	reverse.ServeHTTP(w, r)
 	hasEnded = true
-	obeyRefund(permit, w.Header(), refundHeader) // these two are trailers now
+	obeyRefund(permit, w.Header(), refundHeader) // The application may also ask for a refund in a trailer, under either name.
 	obeyRefund(permit, w.Header(), http.TrailerPrefix+refundHeader)
 }
 
-// refundsAfterLeaving reports whether a bucket lists a status below 500. No other refunds once the visitor has left.
+// refundsAfterLeaving reports whether a bucket lists a status below 500. Only such a status can refund after the visitor has
+// left.
 func refundsAfterLeaving(b weir.Refundable) bool {
 	return slices.ContainsFunc(b.Statuses, func(status string) bool { return status < "5" }) // such as 401 or 2xx, but not handler
 }
@@ -90,7 +91,7 @@ func targetOf(r *http.Request, to *url.URL) url.URL {
 	if to.Scheme == "https" {
 		u.Scheme = "https"
 	}
-	if !strings.HasPrefix(u.RawPath, "//") { // which would become a host
+	if !strings.HasPrefix(u.RawPath, "//") { // An opaque path that begins with two slashes would become a host.
 		u.Opaque = u.RawPath
 	}
 	return u
@@ -117,7 +118,7 @@ func (p *Proxy) rewrite(r *httputil.ProxyRequest) {
 		}
 	}
 	for _, name := range p.config.Headers {
-		keep(name) // "Connection: X-Org" must not hide what weir has counted by
+		keep(name) // "Connection: X-Org" must not hide a header by which weir has counted.
 	}
 	maps.DeleteFunc(out, func(name string, _ []string) bool { return isSameVariable(name, refundHeader) })
 	if p.config.TrustedHops == 0 {
@@ -125,7 +126,7 @@ func (p *Proxy) rewrite(r *httputil.ProxyRequest) {
 		r.SetXForwarded()
 	} else {
 		for _, name := range forwardingHeaders {
-			keep(name) // without a further hop, so that the application's settings stay right
+			keep(name) // The proxy adds no hop, so that the application's number of trusted proxies stays right.
 		}
 	}
 	deductWait(out, time.Since(v.arrivedAt))
@@ -133,7 +134,7 @@ func (p *Proxy) rewrite(r *httputil.ProxyRequest) {
 		out.Del("Upgrade")
 		out.Del("Connection")
 	}
-	// These log a connection in, which the next visitor must not inherit.
+	// NTLM and Negotiate authenticate the whole connection, so the next visitor must not inherit it.
 	scheme, _, _ := strings.Cut(out.Get("Authorization"), " ")
 	r.Out.Close = strings.EqualFold(scheme, "NTLM") || strings.EqualFold(scheme, "Negotiate")
 }

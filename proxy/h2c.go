@@ -11,15 +11,15 @@ import (
 )
 
 const (
-	maxKept = 64 << 10 // of a body, for a second try
+	maxKept = 64 << 10 // maxKept is how many bytes of a body are kept for a second try.
 
-	// keepTime is how long a body stays open after the transport has given it up. The transport says why only once its
+	// keepTime is how long a body stays open after the transport has given it up. The transport returns its error only once its
 	// read has ended, and the message of a gRPC call may follow a moment after the head.
 	keepTime = 100 * time.Millisecond
 )
 
-// sendH2C sends a request over HTTP/2, in its visitor's lane. If the application has certainly not begun the request,
-// sendH2C sends it once more, as a gRPC client would.
+// sendH2C sends a request over HTTP/2, through the transport that the pool has assigned to the visitor's connection. If the
+// application has certainly not begun the request, sendH2C sends it once more, as a gRPC client would.
 //
 // With GetBody, the transport would do the same. But it would also repeat a POST that has got PROTOCOL_ERROR, for a minute.
 func (t *transport) sendH2C(r *http.Request) (*http.Response, error) {
@@ -29,8 +29,8 @@ func (t *transport) sendH2C(r *http.Request) (*http.Response, error) {
 	}
 	kept := t.keep(r.Body)
 	resp, err := h2c.RoundTrip(withBody(r, kept))
-	mayRepeat := isTurnedAway(err) && r.Context().Err() == nil // in all other cases, the transport may still read kept
-	isDropped := visitOf(r).body.end.Load() == dropped         // after a pause of keepTime
+	mayRepeat := isTurnedAway(err) && r.Context().Err() == nil // In all other cases, the transport may still read kept.
+	isDropped := visitOf(r).body.end.Load() == dropped         // kept closes the body if the visitor pauses for keepTime.
 	sendsAgain := mayRepeat && !isDropped && kept.size <= maxKept
 	kept.isPassedOn.Store(sendsAgain)
 	close(kept.decided)

@@ -103,7 +103,7 @@ func (f *framer) peerOf(id uint32) string {
 	return ""
 }
 
-// callsInPool returns how many lanes have each number of calls.
+// callsInPool returns how many transports have each number of calls.
 func (s *site) callsInPool() string {
 	l := s.upstream.h2c
 	l.mu.Lock()
@@ -133,7 +133,7 @@ func TestCallsShareAConnectionOnlyWithThoseOfTheirVisitor(t *testing.T) {
 	same(t, "lanes after the end", s.callsInPool(), "map[0:128]")
 }
 
-// countDials counts the dials of the first lane.
+// countDials counts the dials of the first transport.
 func (s *site) countDials() *atomic.Int64 {
 	dials := new(atomic.Int64)
 	lane := &s.upstream.h2c.all[0]

@@ -7,22 +7,23 @@ import (
 )
 
 const (
-	freeHead   = 24 << 10 // of each head, which the bound on connections allows for
-	freeStart  = 4 << 10  // of a head that is still arriving
-	lineMemory = 200      // that net/http needs for a header besides its bytes
+	freeHead   = 24 << 10 // freeHead is the bytes of a whole head that are not charged. The bound on connections allows for them.
+	freeStart  = 4 << 10  // freeStart is the bytes of an arriving head that are not charged.
+	lineMemory = 200      // lineMemory is what net/http needs for each header besides its text, in bytes.
 )
 
-// longHeads bounds the memory of the heads of HTTP/1. One of 500 short lines takes up to 100 KB until its request ends.
+// longHeads bounds the memory of the heads of HTTP/1 requests. A head of 500 short lines takes up to 100 KB until its request
+// ends.
 //
-// What heads have beyond freeHead shares a budget. If that is exceeded, the longest head whose request has not begun is
-// turned away. A request that has begun keeps its charge, and is never turned away.
+// Each head is charged for its bytes beyond freeHead, against a common budget. If that is exceeded, the longest head whose
+// request has not begun is turned away. A request that has begun keeps its charge, and is never turned away.
 //
-// The memory does not hold freeHead for every connection beside a full budget. So a head that is still arriving is charged
-// from freeStart on. That only leaves less to longer heads: one within freeHead is never turned away.
+// The memory does not suffice for a full budget and freeHead on every connection. So a head that is still arriving is already
+// charged from freeStart on. That only leaves less budget for longer heads: a head within freeHead is never turned away.
 //
-// A head that is turned away keeps its memory until its goroutine runs again, which takes long in a flood. So such heads
-// have a reserve of the same size. While that is used up, a head that exceeds the budget is turned away itself, and what
-// the reserve lacks is missing from the budget.
+// A head that is turned away keeps its memory until its goroutine runs again, which takes long in a flood. So its charge moves to
+// a reserve of the same size as the budget. While the reserve is used up, a head that exceeds the budget is turned away itself,
+// and the reserve's deficit is deducted from the budget.
 type longHeads struct {
 	warnings *warnings
 
@@ -33,7 +34,7 @@ type longHeads struct {
 	reserve int64
 }
 
-// charge accounts for a head that has reached that size. It reports whether the head may go on.
+// charge sets the charge of a connection's head, which has reached that size. It reports whether the head may go on.
 func (h *longHeads) charge(c *conn, size int, isWhole bool) bool {
 	free := freeStart
 	if isWhole {
@@ -42,18 +43,18 @@ func (h *longHeads) charge(c *conn, size int, isWhole bool) bool {
 	charge := int64(max(size-free, 0))
 	if charge > 0 || c.charge.Load() > 0 { // the usual head needs no lock
 		for _, away := range h.recharge(c, charge, size > freeHead, isWhole) {
-			away.abort() // this waits for its reader, so under the lock the heads of a flood would pile up
+			away.abort() // abort waits for the connection's reader, so under the lock the heads of a flood would pile up.
 		}
 	}
 	return !c.isTurnedAway.Load()
 }
 
-// recharge replaces the charge of a head, and returns those that are turned away for it.
+// recharge replaces the charge of a head, and returns the connections whose heads are turned away as a result.
 func (h *longHeads) recharge(c *conn, charge int64, isLong, isWhole bool) (away []*conn) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if c.isTurnedAway.Load() {
-		if charge == 0 { // only then has the server dropped the head; after a failed read, it may read again
+		if charge == 0 { // Only now has the server dropped the head. After a failed read, it may read again.
 			h.reserve += c.charge.Swap(0)
 		}
 		return nil
@@ -102,9 +103,9 @@ func (h *longHeads) turnAway(c *conn) {
 // release ends the charge of a connection that has sent its response, or is closed.
 func (h *longHeads) release(c *conn) { h.charge(c, 0, true) }
 
-// A headMeter estimates the memory of a head while it arrives. It leaves out the body, which may begin in the same read.
+// A headMeter approximates the memory of a head while it arrives. It leaves out the body, which may begin in the same read.
 type headMeter struct {
-	size     int  // size is the estimate so far, in bytes.
+	size     int  // size is the approximate memory so far, in bytes.
 	hasText  bool // hasText says that the present line is not blank.
 	hasEnded bool // hasEnded says that the blank line after the head has arrived.
 }
@@ -130,7 +131,7 @@ func (m *headMeter) add(p []byte) {
 	}
 }
 
-// sizeOfHead estimates the memory that the head of a request takes.
+// sizeOfHead approximates the memory that the head of a request takes.
 func sizeOfHead(r *http.Request) int {
 	size := len(r.Method) + len(r.Host) + len(r.RequestURI) + lineMemory*len(r.Trailer)
 	for name, values := range r.Header {

@@ -6,7 +6,8 @@ import (
 	"weir/internal/forwarded"
 )
 
-// hostIn returns the host name that the application gets in Host or X-Forwarded-Host. It is not clear if the header has several.
+// hostIn returns the host name that the application gets in Host or X-Forwarded-Host. isClear is false if the header names
+// several hosts.
 func (p *Proxy) hostIn(r *http.Request, header string) (host string, isClear bool) {
 	if header == "Host" || p.config.TrustedHops == 0 { // without a proxy in front, rewrite sets X-Forwarded-Host from Host
 		return forwarded.Host(r.Host)

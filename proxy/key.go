@@ -15,8 +15,8 @@ import (
 // keyHeader has the hash of the key in a refusal, so that a customer can quote it instead of the secret.
 const keyHeader = "Weir-Key"
 
-// Basic says what the key is in the credentials of the scheme Basic. With the zero value there is none: they may have
-// a password, which a dictionary would find from its hash.
+// Basic says which part of credentials with the scheme Basic is the API key. With the zero value no part is, because they may
+// contain a password, which a dictionary attack would find from its hash.
 type Basic struct {
 	isWhole bool
 	pattern *regexp.Regexp
@@ -50,7 +50,7 @@ func ParseBasic(text string) (Basic, error) {
 	return Basic{pattern: pattern}, nil
 }
 
-// keyIn returns the key of a request, or "". It is not clear if the application could read another one.
+// keyIn returns the API key of a request, or "". isClear is false if the application could read another key.
 func (p *Proxy) keyIn(sent http.Header) (key string, isClear bool) {
 	header := sent.Get(p.config.Headers["key"])
 	switch {
@@ -68,7 +68,7 @@ func (p *Proxy) keyIn(sent http.Header) (key string, isClear bool) {
 	return "", true
 }
 
-// keyInBasic is keyIn for the password or the name that matches the pattern.
+// keyInBasic is like keyIn for Basic credentials. The key is the password or the name, whichever matches the pattern.
 func (p *Proxy) keyInBasic(credentials string) (key string, isClear bool) {
 	decoded, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(credentials, "="))
 	if err != nil { // some applications skip what is not base64

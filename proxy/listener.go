@@ -13,8 +13,8 @@ import (
 	"weir/internal/fair"
 )
 
-// grace is how long a new connection has for its request, and an old one for the end of its response, while others wait.
-// During a stop, an idle connection may be silent for as long.
+// grace is how long a new connection has for its request, and an old one for the end of its response, before it may be evicted
+// for a waiting connection. During a stop, an idle connection may be silent for as long.
 const grace = 100 * time.Millisecond
 
 // A listener bounds the number of connections. Without that, a flood would take the memory, or the files that allowed
@@ -29,7 +29,8 @@ type listener struct {
 
 	lingerTime time.Duration // lingerTime is how long a peer may go on sending after its last answer.
 	silence    time.Duration // silence is how long a connection of a proxy in front must be silent before it is closed for a new one.
-	// patience is how long a new connection waits for a response to make room, before a silent connection is closed instead.
+	// patience is how long a new connection waits for a response that ends its own connection, before a silent connection is
+	// closed instead.
 	patience      time.Duration
 	wantsEviction atomic.Bool // wantsEviction says that the next response of HTTP/1 should close its connection.
 	heads         longHeads

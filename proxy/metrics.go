@@ -6,11 +6,11 @@ import "github.com/prometheus/client_golang/prometheus"
 type outcome string
 
 const (
-	served    outcome = "served"    // by the application, with any status
-	refused   outcome = "refused"   // by a limit, a block, or the rule for outages
-	invalid   outcome = "invalid"   // weir cannot count the request, or its body is broken
-	failed    outcome = "failed"    // the application has not answered, or weir has rejected the call
-	abandoned outcome = "abandoned" // the visitor has left first
+	served    outcome = "served"    // The application has answered, with any status.
+	refused   outcome = "refused"   // A limit, a block or the rule for outages has refused the request.
+	invalid   outcome = "invalid"   // weir cannot count the request, or its body is broken.
+	failed    outcome = "failed"    // The application has not answered, or weir has rejected the call.
+	abandoned outcome = "abandoned" // The visitor has left first.
 )
 
 // Metrics are the counters of a proxy.
@@ -35,7 +35,7 @@ func NewMetrics() *Metrics {
 	return m
 }
 
-// CountUnanswered is for the client's OnAway.
+// CountUnanswered counts a request that no node has answered. It is meant for the client's OnAway.
 func (m *Metrics) CountUnanswered(error) { m.unanswered.Inc() }
 
 // Collectors returns the counters for a registry.

@@ -25,10 +25,11 @@ var (
 	errOtherProtocol = errors.New("the application's Upgrade differs from the request's")
 )
 
-// denials pass even after a broken body. A stranger could otherwise spend a customer's quota by sending one.
+// denials are the statuses that reach the visitor even after it has broken its body. A stranger could otherwise spend a
+// customer's quota by sending a broken body.
 var denials = []int{http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound}
 
-// receive takes the head of the application's response.
+// receive handles the head of the application's response. It is ReverseProxy's ModifyResponse.
 func (p *Proxy) receive(resp *http.Response) error {
 	v := visitOf(resp.Request)
 	isBroken := v.body.hasBroken()
@@ -40,7 +41,7 @@ func (p *Proxy) receive(resp *http.Response) error {
 	}
 	isSameProtocol := strings.EqualFold(resp.Header.Get("Upgrade"), resp.Request.Header.Get("Upgrade"))
 	if resp.StatusCode == http.StatusSwitchingProtocols && !isSameProtocol {
-		return errOtherProtocol // or ReverseProxy would answer 502 itself, and leave the application's connection open
+		return errOtherProtocol // Otherwise ReverseProxy would answer 502 itself, and leave the application's connection open.
 	}
 	v.conclude(served)
 	v.isOpenEnded = resp.ContentLength < 0 && resp.ProtoMajor == 1
@@ -53,7 +54,7 @@ func (p *Proxy) receive(resp *http.Response) error {
 	}
 	for _, name := range []string{"Content-Type", "Date"} {
 		if resp.Header[name] == nil {
-			v.Header()[name] = nil // or net/http adds one
+			v.Header()[name] = nil // Otherwise net/http adds the header.
 		}
 	}
 	return nil
@@ -83,7 +84,7 @@ func (v *visit) hasOwnLimit(h http.Header) bool {
 	return false
 }
 
-// unanswered answers in place of the application.
+// unanswered answers a request that the application has not answered. It is ReverseProxy's ErrorHandler.
 func (p *Proxy) unanswered(w http.ResponseWriter, r *http.Request, err error) {
 	v := visitOf(r)
 	if v.isHijacked { // the visitor has left during its handshake
@@ -124,12 +125,12 @@ func (v *visit) conclude(o outcome) {
 
 // WriteHeader implements [http.ResponseWriter].
 func (v *visit) WriteHeader(status int) {
-	v.Header().Del(refundHeader) // of a 1xx
+	v.Header().Del(refundHeader) // A 1xx response may have this header, too.
 	if status < http.StatusOK {
 		v.ResponseWriter.WriteHeader(status)
 		return
 	}
-	v.conclude(refused) // only Limit answers without an outcome
+	v.conclude(refused) // Only Limit writes a status without having set an outcome.
 	if v.outcome == refused && v.keyHash != "" {
 		v.Header().Set(keyHeader, v.keyHash)
 	}
@@ -153,7 +154,7 @@ func (v *visit) WriteHeader(status int) {
 
 // Write implements [http.ResponseWriter].
 func (v *visit) Write(p []byte) (int, error) {
-	if v.refusesGRPC() { // its status must end the stream
+	if v.refusesGRPC() { // The head with the gRPC status must end the stream.
 		return len(p), nil
 	}
 	return v.ResponseWriter.Write(p)
@@ -173,7 +174,8 @@ func (v *visit) refusesGRPC() bool {
 	return v.outcome == refused && strings.HasPrefix(v.request.Header.Get("Content-Type"), "application/grpc")
 }
 
-// refusalCodes has the statuses of refusals that are not RESOURCE_EXHAUSTED, as in package weirgrpc.
+// refusalCodes maps the status of a refusal to its gRPC code, as in package weirgrpc. Any other status becomes
+// RESOURCE_EXHAUSTED.
 var refusalCodes = map[int]codes.Code{401: codes.Unauthenticated, 403: codes.PermissionDenied, 503: codes.Unavailable}
 
 // setGRPCStatus converts a refusal. A gRPC client would take a 429 for UNAVAILABLE, which invites a retry.

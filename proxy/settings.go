@@ -9,7 +9,7 @@ import (
 	"golang.org/x/net/http2"
 )
 
-// maxFrameSize is the least that HTTP/2 allows.
+// maxFrameSize is the smallest value that HTTP/2 allows for the maximum size of a frame.
 const maxFrameSize = 16 << 10
 
 // A smallFrames is a connection to an application that speaks HTTP/2. It lowers the size of frames that the application

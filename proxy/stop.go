@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// defaultFirstGrace is how long a new connection may be silent during a stop. Its client may be busy, or lose a
-	// packet. Unlike that of an idle connection, it does not expect a close.
+	// defaultFirstGrace is how long a new connection may be silent during a stop. Its client may be busy, or lose a packet.
+	// Unlike the client of an idle connection, it does not expect a close.
 	defaultFirstGrace = 500 * time.Millisecond
 
 	pollInterval = 5 * time.Millisecond
@@ -43,13 +43,13 @@ func (p *Proxy) Close(ctx context.Context) error {
 func (p *Proxy) drain(ctx context.Context) {
 	p.isStopping.Store(true)
 	p.config.Limits.StopWaiting() // A request that got its slot later might not end in time.
-	p.listener.Listener.Close()   // a connection that is accepted may still wait for its place
+	p.listener.Listener.Close()   // This closes only the socket, because an accepted connection may still wait for its place.
 	firstGrace := cmp.Or(p.config.firstGrace, defaultFirstGrace)
 	if p.upstream.h2c != nil {
 		p.sendGoAway(ctx, firstGrace)
 	}
 	for ctx.Err() == nil {
-		hasAll := isClosed(p.served) // before the look at the connections, which could otherwise miss one
+		hasAll := isClosed(p.served) // This must precede closeSilent, which could otherwise miss a connection.
 		isQuiet := p.closeSilent(firstGrace) == 0
 		if hasAll && isQuiet && p.finite.Load() == 0 {
 			return
@@ -67,10 +67,11 @@ func (p *Proxy) sendGoAway(ctx context.Context, wait time.Duration) {
 	}
 	ended, end := context.WithCancel(ctx)
 	end()
-	p.server.Shutdown(ended) // it would wait for the connections, which drain does better
+	p.server.Shutdown(ended) // With a live context it would wait for the connections, which drain does better.
 }
 
-// closeSilent closes the connections that have no request and bring none. It returns how many others a stop waits for.
+// closeSilent closes the connections that have no request, and have been silent for their grace. It returns the number of
+// connections that a stop must still wait for.
 func (p *Proxy) closeSilent(firstGrace time.Duration) (left int) {
 	for _, c := range p.listener.all() {
 		state := http.ConnState(c.state.Load())
@@ -91,7 +92,8 @@ func (p *Proxy) closeSilent(firstGrace time.Duration) (left int) {
 	return left
 }
 
-// stopCountingAsFinite is for the request's end, or for the head of a response that need not end.
+// stopCountingAsFinite takes the request out of Proxy.finite, so that a stop does not wait for it. It is called at the request's
+// end, or at the head of a response that need not end.
 func (v *visit) stopCountingAsFinite() {
 	if v.isFinite {
 		v.isFinite = false

@@ -15,7 +15,8 @@ import (
 
 const (
 	dialTimeout = 10 * time.Second
-	// upstreamIdle is shorter than applications keep a connection. If one closed it first, a POST could fail.
+	// upstreamIdle is how long the proxy keeps an idle connection. It is shorter than applications keep one, because a POST could
+	// fail if the application closed the connection first.
 	upstreamIdle = time.Second
 )
 
@@ -69,7 +70,7 @@ func newTransport(to *url.URL, memory int64) *transport {
 			return newUpstreamConn(c), nil
 		},
 		TLSHandshakeTimeout:   dialTimeout,
-		DisableCompression:    true, // or the application is asked for gzip in the visitor's name
+		DisableCompression:    true, // Otherwise the transport asks the application for gzip in the visitor's name.
 		MaxIdleConnsPerHost:   1024,
 		IdleConnTimeout:       upstreamIdle,
 		ExpectContinueTimeout: time.Second,
@@ -138,8 +139,9 @@ func (t *transport) closeIdle() {
 	}
 }
 
-// tryOnce is the only hook that runs before each try, and can prevent it. It names no proxy. Without it, net/http
-// would repeat a request that crashes a worker on every idle connection, and even a POST with an Idempotency-Key.
+// By itself, net/http would repeat a request that crashes a worker on every idle connection, even a POST with an Idempotency-Key.
+// tryOnce prevents that by failing each try after the first. It is installed as Transport.Proxy, the only hook that runs before
+// each try and can prevent it, and never returns a proxy.
 func tryOnce(r *http.Request) (*url.URL, error) {
 	v := visitOf(r)
 	if v.hasTried {

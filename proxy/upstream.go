@@ -42,8 +42,8 @@ func upstreamConnOf(c net.Conn) *upstreamConn {
 	return c.(*upstreamConn)
 }
 
-// collect holds the next writes back until a flush, but at most for that time. So a small body leaves with its head, as
-// it does from a browser or nginx. The transport sends the head alone. An application that ignores the body would then
+// collect holds the next writes back until a flush, but at most for the given time. A small body then leaves with its head, as it
+// does from a browser or nginx. By itself, the transport sends the head alone. An application that ignores the body would then
 // close the connection with unread data, and that reset can destroy its answer.
 func (c *upstreamConn) collect(limit time.Duration) {
 	c.writing.Lock()
@@ -64,8 +64,9 @@ func (c *upstreamConn) flushWithNextWrite() {
 	c.bufferLeft = 0
 }
 
-// Write discards what the application no longer takes. It may have answered without reading the body, and after an error
-// the transport would drop that answer. The transport's read finds the end of the connection, too, and then closes it.
+// Write implements [net.Conn], but discards what the application no longer accepts. The application may have answered without
+// reading the body, and after an error the transport would drop that answer. The transport's read finds the end of the
+// connection, too, and then closes it.
 func (c *upstreamConn) Write(p []byte) (int, error) {
 	c.writing.Lock()
 	defer c.writing.Unlock()

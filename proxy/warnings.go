@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// warnings logs each message at most once a minute, because visitors can cause them.
+// warnings logs each message at most once a minute, because visitors can cause these messages.
 type warnings struct {
 	to *slog.Logger
 

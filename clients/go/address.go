@@ -15,7 +15,7 @@ func addressOf(r *http.Request) string {
 		return host
 	}
 	if _, err := netip.ParseAddr(r.RemoteAddr); err == nil {
-		return r.RemoteAddr // middleware for proxies leaves no port
+		return r.RemoteAddr // Middleware for proxies sets an address without a port.
 	}
 	return ""
 }
@@ -37,7 +37,7 @@ func ForwardedAddress(values []string, trustedHops int) string {
 	return ""
 }
 
-// warnedOfAddress is the set of loggers that have the warning. It is no field of the middleware,
+// warnedOfAddress is the set of loggers that have received the warning of warnOfAddress. It is not a field of the middleware,
 // because some frameworks call Limit for each request.
 var warnedOfAddress sync.Map
 

@@ -8,8 +8,8 @@ import (
 // DefaultMaxConnectionAge is the default of [Config.MaxConnectionAge].
 const DefaultMaxConnectionAge = time.Minute
 
-// A generation is the connections that a client has opened since it last closed all of them.
-// Without generations a busy client would never look a name up again.
+// A busy client would keep its connections for ever, and so never look a DNS name up again. It therefore closes all of them at
+// intervals. A generation is the set of connections that it has opened since it last did so.
 type generation struct{ ends time.Time }
 
 // currentGeneration returns the generation for a call. If the latest one has ended, it closes its
@@ -26,7 +26,8 @@ func (c *Client) currentGeneration(now time.Time) *generation {
 	return c.generation.Load()
 }
 
-// leaveGeneration closes the connection of a call that has outlasted its generation.
+// leaveGeneration must follow each call. If the call has outlasted its generation, its connection was busy when the others were
+// closed, so leaveGeneration closes the idle connections again.
 func (c *Client) leaveGeneration(g *generation) {
 	if c.generation.Load() != g {
 		c.closeIdle()

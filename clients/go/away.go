@@ -36,7 +36,7 @@ func (c *Client) decideAlone(action Action, request *Request) Decision {
 	return d
 }
 
-// effectOfOutage says what requests do while no node answers.
+// effectOfOutage returns what requests do while no node answers, as the end of a log message.
 func (c *Client) effectOfOutage() string {
 	if c.local != nil {
 		return "count in the fallback limit"

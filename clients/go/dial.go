@@ -22,14 +22,14 @@ const (
 	allDialedAfter = 300 * time.Millisecond
 )
 
-// dialer tries the IP addresses that failed lately after all others. A name can stand for several
-// nodes, and one that hangs still accepts connections, so net.Dialer would choose it every time.
+// A DNS name can stand for several nodes. A node that hangs still accepts connections, so net.Dialer would choose it every time.
+// A dialer therefore tries the IP addresses that have failed lately after all others.
 type dialer struct {
 	net.Dialer
 	dns dnsCache
 
 	mu     sync.Mutex
-	failed []string // IP addresses with ports, the latest last
+	failed []string // failed has IP addresses with ports, the latest failure last. mu protects it.
 }
 
 // useDNSCache lets the dialer resolve names. A late look-up takes at most a fifth of a node's share of the timeout.
@@ -49,7 +49,7 @@ func (d *dialer) avoid(conn net.Conn) {
 	}
 }
 
-// note records whether an address has failed.
+// note stores whether an address has failed.
 func (d *dialer) note(address string, failed bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -74,7 +74,8 @@ func (d *dialer) dial(ctx context.Context, network, address string) (net.Conn, e
 		return nil, &net.OpError{Op: "dial", Net: network, Err: err}
 	}
 
-	// These may be the last addresses of a node that has moved. They then refuse or hang, and the look-up has the new ones.
+	// found may have the old addresses of a node that has moved. The dials then fail or hang, so dial changes to the new
+	// addresses as soon as the look-up has them.
 	untilMoved, giveUp := context.WithCancel(ctx)
 	defer giveUp()
 	go func() {
@@ -89,7 +90,7 @@ func (d *dialer) dial(ctx context.Context, network, address string) (net.Conn, e
 	return conn, err
 }
 
-// resolve shows a trace of the call how long the connection has waited for its addresses.
+// resolve returns the addresses of a host. It calls the DNS hooks of the call's trace, so that this shows the wait for them.
 func (d *dialer) resolve(ctx context.Context, host string, n *dnsEntry, l *lookup) ([]net.IPAddr, error) {
 	trace := httptrace.ContextClientTrace(ctx)
 	if trace != nil && trace.DNSStart != nil {
@@ -132,7 +133,7 @@ func (d *dialer) race(ctx context.Context, network string, addresses []string) (
 			next++
 			slow = time.After(headStart)
 			if ctx.Err() == nil {
-				d.note(address, true) // until it has accepted the connection
+				d.note(address, true) // The address counts as failed until it has accepted the connection.
 			}
 			go func() {
 				conn, err := d.DialContext(ctx, network, address)

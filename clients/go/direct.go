@@ -36,33 +36,33 @@ const (
 // still close it a moment later. The pool is therefore for calls that may be repeated.
 type directPool struct {
 	dial   func(context.Context) (net.Conn, error)
-	avoid  func(net.Conn) // called for each failed connection
+	avoid  func(net.Conn) // avoid is called for each failed connection.
 	url    *url.URL
-	before string // the head of a request up to the path
+	before string // before is the head of a request up to the path.
 	access atomic.Pointer[directAccess]
 
 	mu   sync.Mutex
-	idle []*directConn // the oldest first
+	idle []*directConn // idle has the idle connections, the oldest first. mu protects it.
 }
 
 // directAccess has the credentials of a pool.
 type directAccess struct {
-	after  string      // the head of a request, from the path to the length
-	secure *tls.Config // nil without TLS
+	after  string      // after is the head of a request from the end of the path to the value of Content-Length.
+	secure *tls.Config // secure is nil without TLS.
 }
 
 type directConn struct {
-	net.Conn                   // beneath TLS, whose Close could block
-	stream    io.ReadWriter    // Conn, or TLS on it
-	budget    io.LimitedReader // for one response, with its headers
+	net.Conn                   // Conn is the connection beneath TLS, because the Close of TLS could block.
+	stream    io.ReadWriter    // stream is Conn, or TLS on top of it.
+	budget    io.LimitedReader // budget bounds the bytes of one response, with its headers.
 	in        *bufio.Reader
 	out       []byte
 	idleSince time.Time
-	raw       syscall.RawConn // nil if it is no socket
+	raw       syscall.RawConn // raw is nil if Conn is not a socket.
 }
 
-// newDirectPool returns nil for addresses that need net/http: those with an international
-// name or an IPv6 zone. On systems other than Unix that is all of them.
+// newDirectPool returns a pool for the address, or nil if the address needs net/http. That is so for an international name or an
+// IPv6 zone, and for every address on systems other than Unix.
 func newDirectPool(u *url.URL, d *dialer) *directPool {
 	if !canInspectIdle || strings.ContainsFunc(u.Host, func(r rune) bool { return r > unicode.MaxASCII || r == '%' }) {
 		return nil
@@ -76,7 +76,8 @@ func newDirectPool(u *url.URL, d *dialer) *directPool {
 	}
 }
 
-// setCredentials must be called before the first call. It closes idle connections, which other CAs may have checked.
+// setCredentials sets the token and the TLS configuration, and must precede the first call. It closes idle connections, because
+// the old CAs may have verified them.
 func (p *directPool) setCredentials(token string, secure *tls.Config) {
 	headers := "Host: " + p.url.Host + "\r\nUser-Agent: Go-http-client/1.1\r\nContent-Type: application/json\r\n"
 	if token != "" {
@@ -95,7 +96,7 @@ func tlsFor(u *url.URL, given *tls.Config) *tls.Config {
 	}
 	config := cmp.Or(given.Clone(), new(tls.Config))
 	config.ServerName = cmp.Or(config.ServerName, u.Hostname())
-	config.NextProtos = nil // HTTP/1.1
+	config.NextProtos = nil // Without ALPN, the connection speaks HTTP/1.1.
 	return config
 }
 
@@ -109,7 +110,7 @@ func (p *directPool) post(ctx context.Context, call *call) (*http.Response, []by
 		if resp != nil || ctx.Err() != nil {
 			return resp, text, err
 		}
-		p.closeIdle() // the node has probably restarted
+		p.closeIdle() // The node has probably restarted.
 		call.mayHaveCounted = true
 		break
 	}
@@ -149,7 +150,7 @@ func (p *directPool) connect(ctx context.Context) (*directConn, error) {
 	return c, nil
 }
 
-// exchange makes a call on a connection, and then keeps or closes that.
+// exchange makes a call on a connection, and then returns the connection to the pool or closes it.
 func (p *directPool) exchange(ctx context.Context, c *directConn, call *call) (resp *http.Response, text []byte, err error) {
 	stop := context.AfterFunc(ctx, func() { c.Close() })
 	c.out = append(append(append(c.out[:0], p.before...), call.path...), p.access.Load().after...)
@@ -158,7 +159,7 @@ func (p *directPool) exchange(ctx context.Context, c *directConn, call *call) (r
 		c.out = append(c.out, "\r\n"+canQueueHeader+": true"...)
 	}
 	c.out = append(append(c.out, "\r\n\r\n"...), call.body...)
-	unsent := c.send() // a node that hangs up early may still have said why
+	unsent := c.send() // A node that hangs up early may still have sent the reason, so the response is read anyway.
 	if unsent == errDisturbed {
 		stop()
 		c.Close()

@@ -7,11 +7,11 @@ import "time"
 // round trip on a slow network. So the client measures how far away the nodes are, and shares fewer calls if they are far.
 
 const (
-	// farAway is the distance from which on requests get calls of their own.
+	// farAway is the shortest round trip at which requests get calls of their own.
 	farAway = time.Millisecond
-	// callSpacing bounds the CPU time for them: the client makes up to 10,000 calls a second.
+	// callSpacing bounds the CPU time for such calls: the client makes up to 10,000 of them a second.
 	callSpacing = 100 * time.Microsecond
-	// maxSingles bounds their connections.
+	// maxSingles bounds the number of such calls under way, and so their connections.
 	maxSingles = 64
 	// overdueAfter is the number of round trips without an answer after which a node may hang.
 	overdueAfter = 4
@@ -25,7 +25,7 @@ func singlesAt(distance time.Duration) int {
 	return min(int(distance/callSpacing), maxSingles)
 }
 
-// timed notes that a node has answered a call that began then, and returns the distance.
+// timed notes that a node has just answered a call that started at began. It returns the pool's new distance.
 func (p *nodePool) timed(n *node, began time.Time) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -40,7 +40,7 @@ func (p *nodePool) timed(n *node, began time.Time) time.Duration {
 // does not prolong. The caller must hold p.mu.
 func (p *nodePool) distance() (farthest time.Duration) {
 	if p.hasPrimary() {
-		return p.primary.quickest // the others may have had only one call, which had to connect
+		return p.primary.quickest // The other nodes may have had only one call, whose time includes the dial.
 	}
 	for _, n := range p.all {
 		if !n.failed {

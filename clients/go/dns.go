@@ -20,46 +20,49 @@ const (
 	maxStale = 24 * time.Hour
 	// lookupTimeout leaves the resolver time to pass a silent name server for each search domain.
 	lookupTimeout = 2 * time.Minute
-	// maxUnconfirmed is how long an address serves after weir's last answer there, once DNS says "no such name". Resolvers also
-	// say that when they fail. But if the name is really gone, a stranger may inherit the address.
+	// maxUnconfirmed is how long an address stays in use after weir's last answer there, once DNS says "no such name". Resolvers
+	// also say that when they fail. But if the name is really gone, another server may inherit the address.
 	maxUnconfirmed = 2 * time.Minute
 )
 
 // dnsCache remembers the addresses of each name, so that a failure of DNS does not cut the client off from its nodes.
 type dnsCache struct {
 	find func(ctx context.Context, host string) ([]net.IPAddr, error)
-	wait time.Duration // at most lateAfter
+	wait time.Duration // wait is how long a connection waits for a look-up if it has the last addresses. It is at most lateAfter.
 	log  *slog.Logger
 
-	isClosed atomic.Bool // from Close until the next call; look-ups then end with their last user
+	isClosed atomic.Bool // isClosed is true from Close until the next call. Look-ups then end with their last user.
 
-	mu         sync.Mutex
-	byHost     map[string]*dnsEntry
-	answeredAt map[netip.Addr]time.Time // weir's last answer at each address, unless another server has answered since
+	mu     sync.Mutex
+	byHost map[string]*dnsEntry
+	// answeredAt has the time of weir's last answer at each address, unless another server has answered there since. mu protects
+	// it, byHost and the entries in byHost.
+	answeredAt map[netip.Addr]time.Time
 }
 
+// dnsEntry is what a dnsCache knows about one name.
 type dnsEntry struct {
-	addresses []net.IPAddr // of the latest look-up that has found any
-	expires   time.Time    // of the addresses
-	running   *lookup      // nil between look-ups
-	isFailing bool         // a look-up has failed or was late, and none has been in time since
-	isMissing bool         // DNS has said "no such name" since it gave the addresses
+	addresses []net.IPAddr // addresses are those of the latest look-up that has found any.
+	expires   time.Time    // expires is when the addresses become too stale to use.
+	running   *lookup      // running is nil between look-ups.
+	isFailing bool         // isFailing is true if a look-up has failed or was late, and none has been in time since.
+	isMissing bool         // isMissing is true if DNS has said "no such name" since it gave the addresses.
 	warnings  throttle
 }
 
-// lookup is shared by all connections that open while it runs, and outlasts them.
+// lookup is one DNS query. All connections that open while it runs share it, and it may outlast them.
 type lookup struct {
-	done      chan struct{} // closed once addresses and err are set
+	done      chan struct{} // done is closed once addresses and err are set.
 	addresses []net.IPAddr
 	err       error
 	cancel    context.CancelFunc
-	users     int // the connections that are opening; names.mu guards it
+	users     int // users counts the connections that are opening. dnsCache.mu protects it.
 }
 
 var errLate = errors.New("the look-up is late")
 
-// resolve returns the addresses for a new connection: those of the look-up, or the last ones if that fails or is late.
-// From then on it does not wait, until a look-up is in time again.
+// resolve returns the addresses for a new connection: the result of the look-up, or the last known addresses if the look-up fails
+// or is late. After such a failure it does not wait, until a look-up is in time again.
 func (c *dnsCache) resolve(ctx context.Context, host string, n *dnsEntry, l *lookup) ([]net.IPAddr, error) {
 	last, isFailing := c.recall(n)
 	if len(last) > 0 && isFailing {
@@ -80,7 +83,7 @@ func (c *dnsCache) resolve(ctx context.Context, host string, n *dnsEntry, l *loo
 		cause = l.err
 	case <-late:
 	}
-	if last, _ = c.recall(n); len(last) == 0 { // the name is missing now, or the day has ended
+	if last, _ = c.recall(n); len(last) == 0 { // The name is missing now, or the addresses have expired.
 		return c.resolve(ctx, host, n, l)
 	}
 	if c.markFailing(n) && n.warnings.isDue() {
@@ -89,7 +92,7 @@ func (c *dnsCache) resolve(ctx context.Context, host string, n *dnsEntry, l *loo
 	return last, nil
 }
 
-// begin starts a look-up, unless one is running. The caller must leave it.
+// begin starts a look-up, unless one is running. The caller must call leave afterwards.
 func (c *dnsCache) begin(host string) (*dnsEntry, *lookup) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -142,7 +145,7 @@ func (c *dnsCache) run(ctx context.Context, host string, n *dnsEntry, l *lookup)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if n.running != l {
-		return // it was closed
+		return // cancelIfUnwanted has ended this look-up.
 	}
 	n.running = nil
 	maps.DeleteFunc(c.answeredAt, func(_ netip.Addr, at time.Time) bool { return time.Since(at) > maxUnconfirmed })
@@ -156,7 +159,7 @@ func (c *dnsCache) run(ctx context.Context, host string, n *dnsEntry, l *lookup)
 	n.isFailing = n.isFailing && time.Since(began) > c.wait
 }
 
-// findsOthers waits for the look-up, and reports whether it has an address beyond those.
+// findsOthers waits for the look-up, and reports whether it has found an address that is not among the known ones.
 func (l *lookup) findsOthers(ctx context.Context, known []net.IPAddr) bool {
 	select {
 	case <-ctx.Done():
@@ -168,7 +171,7 @@ func (l *lookup) findsOthers(ctx context.Context, known []net.IPAddr) bool {
 	})
 }
 
-// recall returns those of the last addresses that may still serve.
+// recall returns the last known addresses of a name that may still be used.
 func (c *dnsCache) recall(n *dnsEntry) (addresses []net.IPAddr, isFailing bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -186,12 +189,13 @@ func (c *dnsCache) recall(n *dnsEntry) (addresses []net.IPAddr, isFailing bool) 
 func (c *dnsCache) noteWeir(peer netip.Addr) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if len(c.byHost) > 0 { // only look-ups remove old entries
+	if len(c.byHost) > 0 { // Only look-ups remove old entries, so a client without names stores none.
 		c.answeredAt[peer] = time.Now()
 	}
 }
 
-// noteForeignServer notes that another server has answered at an address, and reports whether a missing name has lost it.
+// noteForeignServer notes that a server other than weir has answered at an address. It reports whether the address belongs to a
+// name that DNS says is missing. That name then no longer uses it.
 func (c *dnsCache) noteForeignServer(peer netip.Addr) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -217,7 +221,7 @@ func addrOf(ip net.IP) netip.Addr {
 	return addr.Unmap()
 }
 
-// markFailing reports whether the failure is new.
+// markFailing marks a name as failing, and reports whether it was not failing before.
 func (c *dnsCache) markFailing(n *dnsEntry) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -12,8 +12,8 @@ import (
 // maxBodyAhead is the longest body that Limit reads while a request waits for a slot.
 const maxBodyAhead = 64 << 10
 
-// exchange is the HTTP side of a request that may wait for a slot. It tells how long the visitor can wait, and whether
-// the visitor is still there. Acquire uses the zero value.
+// exchange is the HTTP side of a request that may wait for a slot. It knows how long the visitor can wait, and whether the
+// visitor is still there. Acquire uses the zero value.
 type exchange struct {
 	w http.ResponseWriter
 	r *http.Request
@@ -33,9 +33,9 @@ func (e exchange) hasShortBody() bool {
 	return e.r.Body != nil && 0 < e.r.ContentLength && e.r.ContentLength <= maxBodyAhead
 }
 
-// readBodyAhead reads a short body of HTTP/1 into memory, from where the handler gets it. net/http notices that a visitor
-// has left only after the end of the body, so the handler would otherwise start work that nobody awaits. For HTTP/2,
-// see [waiter.watchUpload].
+// net/http notices that a visitor has left only after the end of the body, so the handler could start work for a waiter that is
+// gone. readBodyAhead therefore reads a short body of HTTP/1 into memory, from where the handler gets it. [waiter.watchUpload]
+// handles HTTP/2.
 //
 // The read may block, as net/http itself would on the same bytes before it sends a refusal. It cannot run in the background,
 // because a reader such as [http.MaxBytesReader] writes to the response's header. So a chunked body stays unread: its

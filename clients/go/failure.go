@@ -30,8 +30,8 @@ func neverProcessed(err error) bool {
 	return ok
 }
 
-// turnedAway are the details with which nodes turn a call away unread. A status
-// or media type proves nothing: a proxy can send the same after a node has processed the call.
+// turnedAway has the details of the problems with which a node turns a call away unread. A status or media type proves nothing: a
+// proxy can send the same after a node has processed the call.
 var turnedAway = []string{
 	"this node is not ready to decide",
 	"too many connections",
@@ -42,7 +42,7 @@ var turnedAway = []string{
 // allTurnedAway reports whether the body of a 200 turns each request of the call away.
 func allTurnedAway(text []byte) bool {
 	text = bytes.Trim(text, "[]\n")
-	if !bytes.HasPrefix(text, []byte(`{"error"`)) { // nearly always
+	if !bytes.HasPrefix(text, []byte(`{"error"`)) { // Nearly every answer returns here.
 		return false
 	}
 	type answer struct{ Error Problem }

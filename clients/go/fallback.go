@@ -23,19 +23,22 @@ type Fallback struct {
 
 const (
 	maxFallbackWindow = 366 * 24 * time.Hour
-	// callersPerGeneration bounds the memory. A caller is forgotten only after so many others have come since its last request.
+	// callersPerGeneration bounds the memory. A caller is forgotten only after this many other callers have come since its last
+	// request.
 	callersPerGeneration = 40_000
 )
 
 // localLimiter has a leaky bucket for each caller.
 type localLimiter struct {
-	interval time.Duration // in which one request drains
+	interval time.Duration // interval is the time in which one request drains.
 	capacity time.Duration
 	start    time.Time
 	seed     maphash.Seed
 
-	mu            sync.Mutex
-	recent, older map[uint64]time.Duration // when each bucket is empty, since start
+	mu sync.Mutex
+	// recent and older map a caller's hash to the time at which its bucket is empty, measured from start. When recent is full, it
+	// replaces older. mu protects both.
+	recent, older map[uint64]time.Duration
 }
 
 // newLocalLimiter returns nil for the zero Fallback.
@@ -77,11 +80,11 @@ func (l *localLimiter) take(caller *Caller) (wait time.Duration) {
 		l.older = l.recent
 		l.recent = make(map[uint64]time.Duration)
 	}
-	l.recent[key] = emptyAt // also after a refusal, so that a caller who keeps sending is never forgotten
+	l.recent[key] = emptyAt // A refused caller is stored too, so that one who keeps sending is never forgotten.
 	return wait
 }
 
-// translated has the IPv4 visitors of a site that has only IPv6.
+// translated is the NAT64 prefix, under which a site with only IPv6 sees its IPv4 visitors.
 var translated = netip.MustParsePrefix("64:ff9b::/96")
 
 // keyOf returns the hash of the account, or else of the IPv4 address or the /64.

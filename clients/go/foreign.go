@@ -11,16 +11,16 @@ import (
 // maxPaths is how many paths of a node the client remembers. Each operation has one.
 const maxPaths = 1000
 
-// foreignError is a status other than a rejection, from another server than weir.
+// foreignError is a status other than a rejection, from a server other than weir.
 type foreignError struct{ error }
 
-// isForeign reports whether err shows that another server than weir has answered.
+// isForeign reports whether err shows that a server other than weir has answered.
 func isForeign(err error) bool {
 	if p, ok := errors.AsType[*Problem](err); ok {
 		return strings.HasPrefix(p.Detail, notFromWeir)
 	}
 	_, hasStatus := errors.AsType[foreignError](err)
-	isNotHTTP := strings.Contains(err.Error(), "malformed HTTP") // net/http has no type for it
+	isNotHTTP := strings.Contains(err.Error(), "malformed HTTP") // net/http has no type for this error.
 	return hasStatus || isNotHTTP || errors.Is(err, errNotWeir)
 }
 

@@ -7,9 +7,9 @@ import (
 )
 
 var (
-	sharedAddresses = netip.MustParsePrefix("100.64.0.0/10")  // some clouds give these to pods and load balancers
-	probeAddresses  = netip.MustParsePrefix("198.18.0.0/15")  // weir probe forges these
-	publicOfProbe   = netip.MustParsePrefix("192.88.99.0/24") // and these
+	sharedAddresses = netip.MustParsePrefix("100.64.0.0/10")  // Some clouds give these to pods and load balancers.
+	probeAddresses  = netip.MustParsePrefix("198.18.0.0/15")  // weir probe forges these.
+	publicOfProbe   = netip.MustParsePrefix("192.88.99.0/24") // weir probe forges these, too.
 )
 
 // maxForwardedBytes bounds the CPU time that a visitor's forwarding headers can cost. Longer ones cause no warning.
@@ -18,7 +18,7 @@ const maxForwardedBytes = 512
 // forwardedKey is the key under which weirgrpc passes a call's forwarding headers to Acquire, as an http.Header.
 var forwardedKey = (*Caller)(nil)
 
-// proxyWriter is the ResponseWriter of weir proxy, which has its own warning, with its own remedy.
+// proxyWriter is the ResponseWriter of weir proxy. That logs its own warning about a proxy in front, with another remedy.
 type proxyWriter interface{ WarnsOfProxies() }
 
 // warnOfProxy explains the first request that seems to count by the address of a proxy.
@@ -35,7 +35,7 @@ func (c *Client) warnOfProxy(caller *Caller, h http.Header) {
 	}
 }
 
-// isProxy reports whether an address is private, and has forwarded the request for somebody else.
+// isProxy reports whether an address is private, and the headers show that it has forwarded another sender's request.
 func isProxy(address string, h http.Header) bool {
 	if size := forwardedBytes(h); size == 0 || size > maxForwardedBytes {
 		return false

@@ -26,9 +26,9 @@ const (
 )
 
 const (
-	// skipTime is how long calls skip a node after it failed, while others answer.
+	// skipTime is how long calls skip a node after it has failed, while other nodes answer.
 	skipTime = time.Second
-	// maxSkipTime is how long calls skip a node at most if none is healthy, whatever becomes of its tests.
+	// maxSkipTime is the longest time for which calls skip a node while none is healthy, whatever the outcome of its tests.
 	maxSkipTime = 30 * time.Second
 	// maxTimeouts is how many calls in a row may time out at a node. After that takes omit it, even if no other node
 	// answers. Calls that were under way together count as one, so a single stall skips no request.
@@ -39,19 +39,20 @@ const (
 	idleAfter = skipTime + staleTime
 	// stuckPause is the time from the timeout of one retry to the next retry, while tests are stuck.
 	stuckPause = 2 * time.Second
-	// restFactor is for how many timeouts, times the number of other addresses, a failed test permits no further retry.
+	// restFactor scales the rest of a hung node after a retry. For restFactor timeouts for each other address, a failed test
+	// permits no further retry.
 	restFactor = 3
 )
 
-// health holds the failures and tests of one address.
+// health holds the failures and tests of one address. nodePool.mu protects it. The zero value is healthy.
 type health struct {
-	failed    bool      // whether the latest call failed
-	skipUntil time.Time // if it did
-	timeouts  int       // in a row; 0 while it is healthy
-	timedOut  time.Time // when the latest of them was counted
+	failed    bool      // failed is true if the latest call has failed.
+	skipUntil time.Time // skipUntil is when calls stop skipping the address. It matters only if failed is true.
+	timeouts  int       // timeouts is the number of timeouts in a row. It is 0 while the address is healthy.
+	timedOut  time.Time // timedOut is when the latest of these timeouts was counted.
 
-	tested     time.Time // when its latest test began
-	passedTest bool      // whether it has passed a test, and no call has retried it since
+	tested     time.Time // tested is when the latest test began.
+	passedTest bool      // passedTest is true if the address has passed a test, and no call has retried it since.
 }
 
 func (h *health) state(now time.Time) healthState {
@@ -84,7 +85,7 @@ func (p *nodePool) beginRetry(nodes []*node, now time.Time, once bool) *node {
 	}
 	allFailed := !slices.ContainsFunc(nodes, func(n *node) bool { return !n.failed })
 	if once && !allFailed {
-		return nil // the call would be lost at a node that still hangs
+		return nil // The call cannot be repeated, so it would be lost at a node that still hangs.
 	}
 	areStuck := p.areTestsStuck(now)
 	lacksTests := wasIdle || areStuck
@@ -93,7 +94,7 @@ func (p *nodePool) beginRetry(nodes []*node, now time.Time, once bool) *node {
 		return nil
 	}
 	n := due[0]
-	if areStuck { // retries are rare, so each node must get its turn
+	if areStuck { // Retries are rare now, so each node must get its turn.
 		n = slices.MinFunc(due, func(a, b *node) int { return a.skipUntil.Compare(b.skipUntil) })
 	}
 	if areStuck && n.needsTest() {
@@ -102,7 +103,7 @@ func (p *nodePool) beginRetry(nodes []*node, now time.Time, once bool) *node {
 	if wasIdle && allFailed {
 		n.timeouts = min(n.timeouts, maxTimeouts-1)
 	}
-	n.skipUntil = now.Add(skipTime) // other calls keep skipping it
+	n.skipUntil = now.Add(skipTime) // Other calls keep skipping the node.
 	n.passedTest = false
 	return n
 }
@@ -148,7 +149,7 @@ func (p *nodePool) failed(n *node, began, now time.Time, timedOut bool) (wasHeal
 	}
 	p.active = now
 	if n.timeouts == 0 {
-		n.passedTest = false // that was before it hung
+		n.passedTest = false // An earlier test was passed before the node hung.
 	}
 	if !began.Before(n.timedOut) {
 		n.timeouts++

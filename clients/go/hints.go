@@ -7,12 +7,12 @@ import (
 	"strings"
 )
 
-// The answer to a single request names the node that would have saved a hop. Weir-Hop names the owner of its first bucket,
-// unless that is the node itself, and Weir-Shared that of a bucket that callers share. The client sends a caller's next
-// single request to the first of these. A new caller's request goes to the second, if its target is known. A wrong hint
-// costs only a hop.
+// A node that does not own a request's counts must forward it, which costs a hop. So the answer to a single request has hints.
+// Weir-Hop names the owner of its first bucket, unless that is the node itself. Weir-Shared names the owner of a bucket that
+// callers share. The client sends a caller's next single request to the node in Weir-Hop. A new caller's request goes to the node
+// in Weir-Shared, if the client has seen its target before. A wrong hint costs only a hop.
 
-// hint holds the keys under which the owners of a request are remembered. 0 means none.
+// hint holds the hashes of a request's caller and target, under which the client remembers its owners. 0 means none.
 type hint struct{ caller, target uint32 }
 
 // hintHeaders are the values of Weir-Hop and Weir-Shared: the names of the node and of an owner, with a space between.
@@ -38,8 +38,8 @@ func hintOf(r *Request) (h hint) {
 
 // ownerTable remembers nodes by key. A key displaces others with the same lower 16 bits.
 type ownerTable [1 << 16]struct {
-	tag  uint8 // further bits of the key, to detect collisions
-	node uint8 // 1 + its index, or 0
+	tag  uint8 // tag has further bits of the key, to detect collisions.
+	node uint8 // node is 1 + the index in nodePool.all, or 0 for an empty entry.
 }
 
 // set remembers the index of a node, or forgets the key if that is -1.

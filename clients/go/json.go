@@ -10,13 +10,13 @@ import (
 // more time than the rest of the client.
 type writer []byte
 
-// member writes the name of a field, which needs no escapes. The caller writes the value.
+// member writes the name of a field, which must need no escapes. The caller writes the value.
 func (w *writer) member(name string) {
 	w.comma()
 	*w = append(append(append(*w, '"'), name...), '"', ':')
 }
 
-// key is like member, for any name.
+// key is like member, but escapes the name.
 func (w *writer) key(name string) {
 	w.comma()
 	w.string(name)
@@ -29,7 +29,7 @@ func (w *writer) comma() {
 	}
 }
 
-// text writes a string member unless it is empty.
+// text writes a string field unless it is empty.
 func (w *writer) text(name, value string) {
 	if value != "" {
 		w.member(name)
@@ -37,7 +37,7 @@ func (w *writer) text(name, value string) {
 	}
 }
 
-// bool writes a member unless it is nil.
+// bool writes a field unless the value is nil.
 func (w *writer) bool(name string, value *bool) {
 	if value != nil {
 		w.member(name)
@@ -45,14 +45,14 @@ func (w *writer) bool(name string, value *bool) {
 	}
 }
 
-// flag writes a member if it is true.
+// flag writes a field if the value is true.
 func (w *writer) flag(name string, value bool) {
 	if value {
 		w.bool(name, &value)
 	}
 }
 
-// int writes a member unless it is nil.
+// int writes a field unless the value is nil.
 func (w *writer) int(name string, value *int) {
 	if value != nil {
 		w.member(name)
@@ -60,14 +60,14 @@ func (w *writer) int(name string, value *int) {
 	}
 }
 
-// texts writes a member with an array of strings unless it is empty.
+// texts writes a field with an array of strings unless the array is empty.
 func (w *writer) texts(name string, values []string) {
 	if len(values) > 0 {
 		w.list(name, values)
 	}
 }
 
-// list writes a member with an array of strings.
+// list writes a field with an array of strings, even an empty one.
 func (w *writer) list(name string, values []string) {
 	w.member(name)
 	*w = append(*w, '[')

@@ -5,8 +5,8 @@ import (
 	"regexp"
 )
 
-// An address that ends in /ns/NAME chooses a namespace, which is one of the cluster's policy files. The client appends
-// its paths to the address, so only its checks and messages need to know of namespaces.
+// An address that ends in /ns/NAME chooses a namespace, which is one of the cluster's policy files. The client appends its paths
+// to the address, so only its validation and its messages need to know of namespaces.
 
 // namespaceField is the Field of a Problem that concerns the namespace of a whole call. With the status 400, the namespace
 // is missing, unknown, or not the token's. With 503, this node cannot serve it, and has not processed the call.

@@ -11,49 +11,52 @@ import (
 
 // node is what the client knows about a node.
 type node struct {
-	url    string      // without a slash at the end
-	direct *directPool // nil if all calls go through net/http
-	name   string      // from its hints; empty before the first
-	calls  int         // under way
+	url    string      // url has no slash at the end.
+	direct *directPool // direct is nil if all calls go through net/http.
+	name   string      // name is the node's name from its hints. It is empty before the first hint.
+	calls  int         // calls is the number of calls under way.
 
-	quickest time.Duration // of its calls; 0 before the first answer
-	awaited  time.Time     // since when it has owed an answer, if calls are under way
+	quickest time.Duration // quickest is the shortest duration of its calls, or 0 before the first answer.
+	awaited  time.Time     // awaited is the time since which the node has owed an answer, if calls are under way.
 	late     lateness
 
 	health
-	abandoned bool // whether the caller of the latest call gave up waiting
-	warned    bool // whether the log says that it fails its tests beside a primary
+	abandoned bool // abandoned is true if the caller of the latest call gave up waiting.
+	warned    bool // warned is true if the client has logged that the node fails its tests beside a primary.
 
 	pings  pings
-	served pathSet // the paths that weir has answered here
+	served pathSet // served has the paths that weir has answered at this address.
 }
 
 // nodePool chooses the nodes for each call.
 type nodePool struct {
-	mu   sync.Mutex // also guards the fields of all nodes except url, direct, pings and served
+	mu   sync.Mutex // mu also protects the fields of all nodes except url, direct, pings and served.
 	all  []*node
-	next int // the node that the next call starts with
+	next int // next is the index of the node that the next call starts with.
 
-	quickest time.Duration // of all answers
-	promptAt time.Time     // of the latest answer that was not late
+	quickest time.Duration // quickest is the shortest round trip to any node. It starts as the timeout.
+	promptAt time.Time     // promptAt is the time of the latest answer that was not late.
 
-	owners  *owners // nil before the first hint
-	primary *node   // the latest to say so, unless it has stopped; may be nil
+	owners  *owners // owners is nil before the first hint.
+	primary *node   // primary is the node that has last claimed to be the primary, or nil if none has or it no longer does.
 
-	active      time.Time       // the latest timeout, or the latest call that has followed it without a pause of idleAfter
-	timeout     time.Duration   // of the client
-	testEnds    time.Time       // by when some test should end, or zero if none has begun since one ended
-	tests       context.Context // of all tests; nil before the first, and after Close
+	// active is the time of the latest timeout, or of the latest call that has followed it without a pause of idleAfter.
+	active      time.Time
+	timeout     time.Duration   // timeout is that of the client.
+	testEnds    time.Time       // testEnds is the time by which some test should end. It is zero if no test has begun since one ended.
+	tests       context.Context // tests is the context of all tests. It is nil before the first test, and after Close.
 	cancelTests context.CancelFunc
 }
 
 // A call tries the nodes by rank, the lowest first. The rank of any other healthy node is its number of calls under way.
 const (
-	rankRetry     = -2 // a failed node that is due for another try
-	rankPreferred = -1 // the primary, or else the owner that a hint names
+	rankRetry     = -2 // rankRetry is for a failed node that is due for another try.
+	rankPreferred = -1 // rankPreferred is for the primary, or else for the owner that a hint names.
 	rankSlow      = math.MaxInt - 2
-	rankPiledUp   = math.MaxInt - 1 // a primary that may hang; the other nodes wait for it, too, so they soon have as many calls
-	rankFailed    = math.MaxInt
+	// rankPiledUp is for a primary that may hang. Its number of calls would not set it apart: the other nodes wait for it, too,
+	// so they soon have as many.
+	rankPiledUp = math.MaxInt - 1
+	rankFailed  = math.MaxInt
 )
 
 // order returns the nodes for a call, in the order to try them. retrying reports whether the first one has failed, and is
@@ -86,7 +89,7 @@ func (p *nodePool) rank(n, retry, owner *node, now time.Time) int {
 	case p.isSlow(n, now):
 		return rankSlow
 	case n.abandoned:
-		return n.calls // it may hang, so it is not preferred
+		return n.calls // The node may hang, so it is not preferred.
 	case n == p.primary:
 		return p.rankOfPrimary(now)
 	case n == owner && !p.pilesUp(n, now):

@@ -7,12 +7,13 @@ import (
 	"time"
 )
 
-// logInterval also applies between outages, so that many short ones do not fill the log.
+// logInterval is the least time between two lines of one kind. It also applies across outages, so that many short ones do not
+// fill the log.
 const logInterval = 10 * time.Second
 
 // throttle admits one log line in each logInterval.
 type throttle struct {
-	last atomic.Int64 // in Unix nanoseconds
+	last atomic.Int64 // last is the time of the latest line, in Unix nanoseconds.
 }
 
 func (t *throttle) isDue() bool {
@@ -22,12 +23,12 @@ func (t *throttle) isDue() bool {
 
 // outage logs when nodes stop answering, every ten seconds while it lasts, and when it is over.
 type outage struct {
-	effect       string      // completes "requests"
-	unreported   atomic.Bool // whether tally has anything
+	effect       string      // effect ends the log message "no weir node answers; requests …".
+	unreported   atomic.Bool // unreported is true if tally is not empty. It can be read without mu.
 	starts, ends throttle
 
 	mu    sync.Mutex
-	since time.Time // zero while nodes answer
+	since time.Time // since is when the present outage began. It is zero while nodes answer.
 	tally outageTally
 }
 
@@ -69,7 +70,7 @@ func (o *outage) count(action Action, allowed bool) {
 
 // end notes that a node has answered.
 func (o *outage) end(log *slog.Logger) {
-	if !o.unreported.Load() { // nearly always
+	if !o.unreported.Load() { // Nearly every call returns here, without the lock.
 		return
 	}
 	if t, ok := o.conclude(); ok {

@@ -29,7 +29,7 @@ func setPattern(next http.Handler, r *http.Request) {
 // copyChanges writes only the fields that have changed. Other goroutines may read the rest, and a framework may have
 // given its handler the original.
 func copyChanges(to, before, after *http.Request) {
-	if after.Context() != before.Context() { // the handler has overwritten the whole request
+	if after.Context() != before.Context() { // The handler has overwritten the whole request.
 		*to = *after
 		return
 	}

@@ -14,7 +14,7 @@ func (t *target) followPrepare(request *Request, method string) (hasChosen bool,
 	case request.Path != "":
 		request.Method = cmp.Or(request.Method, method)
 	case hasOwnRoute || request.Buckets != nil:
-		if request.Method != "" { // weir would blame the path, and so the visitor
+		if request.Method != "" { // weir would blame the path, and so the visitor.
 			return true, &Problem{Status: http.StatusBadRequest, Title: "Bad Request", Field: "method", Detail: methodWithoutEffect}
 		}
 	case request.Method != "":
@@ -24,7 +24,7 @@ func (t *target) followPrepare(request *Request, method string) (hasChosen bool,
 		return false, nil
 	}
 	if !hasOwnRoute {
-		request.Route = "" // it is the pattern's
+		request.Route = "" // The route comes from the pattern, and Prepare has chosen another target.
 	}
 	*t = target{}
 	return true, nil
@@ -35,7 +35,7 @@ const methodWithoutEffect = "Prepare has set it beside Route or Buckets, where i
 // replaceMethod makes a request count as if the visitor had sent the request's Method.
 func (t *target) replaceMethod(request *Request) {
 	if t.path != "" {
-		return // decideTarget sends both
+		return // decideTarget sends the method with the path.
 	}
 	request.Route = withMethod(t.route, request.Method)
 	for i, mount := range t.mounts {

@@ -8,7 +8,7 @@ import (
 // A primary holds all counts, so a call to any other node costs a hop. It names itself twice in the Weir-Hop of each
 // answer. While the client knows no primary, its calls go to all nodes in turn, and so find one.
 
-// batchTime is how long a healthy primary may take for a batch, however near it is.
+// batchTime is how long a healthy primary may take for a batch, however short its round trip is.
 const batchTime = 10 * time.Millisecond
 
 // isFromPrimary reports whether an answer with this Weir-Hop is the primary's.

@@ -20,8 +20,8 @@ type readAhead struct {
 	isClosed bool
 }
 
-// startReadAhead begins to read the source. It calls onLong, unless the body ends within maxBodyAhead or the handler reads
-// it first. The caller must call stop.
+// startReadAhead begins to read the source. It calls onLong, unless the body ends within maxBodyAhead or the handler reads it
+// first. The caller must call stop.
 func startReadAhead(source io.ReadCloser, onLong func()) *readAhead {
 	b := &readAhead{source: source, done: make(chan struct{})}
 	go func() {

@@ -18,9 +18,9 @@ import (
 type reader struct {
 	text     []byte
 	at       int
-	depth    int // of nested arrays and objects
+	depth    int // depth is the number of open arrays and objects.
 	failed   bool
-	interned [4]string // see name
+	interned [4]string // interned has the latest results of internedString, the newest first.
 }
 
 // maxDepth is far deeper than any answer of weir.
@@ -90,12 +90,12 @@ func (r *reader) list(open, end byte, element func()) {
 // array calls element for each element, which element must read.
 func (r *reader) array(element func()) { r.list('[', ']', element) }
 
-// object calls member for each member that is not null. member must read the value.
+// object calls member for each field that is not null. member must read the value.
 func (r *reader) object(member func(name []byte)) {
 	r.list('{', '}', func() { r.member(member) })
 }
 
-// members is like object. If begun is set, the first members have been read.
+// members is like object. If begun is set, the opening brace and the first fields have already been read.
 func (r *reader) members(begun bool, member func(name []byte)) {
 	if !begun {
 		r.object(member)
@@ -116,7 +116,7 @@ func (r *reader) member(read func(name []byte)) {
 	}
 }
 
-// strings adds the members of an object of strings to a map, which it makes for the first.
+// strings adds the fields of an object of strings to a map. It makes the map when it adds the first one.
 func (r *reader) strings(to *map[string]string) {
 	add := func(name, value string) {
 		if *to == nil {
@@ -129,8 +129,8 @@ func (r *reader) strings(to *map[string]string) {
 	}
 }
 
-// plainStrings reads an object of strings that has no spaces between its tokens, and no escapes or braces in them.
-// All strings share one allocation. For other objects it may add the first members, stays in place and returns false.
+// plainStrings reads an object of strings that has no spaces between its tokens, and no escapes or braces in them. All strings
+// share one allocation. For any other object it returns false and does not advance, but may have added the first fields.
 func (r *reader) plainStrings(add func(name, value string)) bool {
 	text, _, closed := bytes.Cut(r.text[r.at:], []byte("}"))
 	if !closed || !bytes.HasPrefix(text, []byte(`{"`)) || bytes.IndexByte(text, '\\') >= 0 {
@@ -153,7 +153,7 @@ func (r *reader) plainStrings(add func(name, value string)) bool {
 	return false
 }
 
-// number reads the start of a member if that is exactly s and a digit follows.
+// number reads s, the start of a field, if the text continues with exactly s and a digit.
 func (r *reader) number(s string) bool {
 	next := r.at + len(s)
 	return next < len(r.text) && r.text[next]-'0' <= 9 && r.literal(s)
@@ -182,7 +182,7 @@ func (r *reader) quoted() (text []byte, escaped bool) {
 
 func (r *reader) string() string { return string(r.unquoted()) }
 
-// internedString reads a string that the answers of a call are likely to share.
+// internedString reads a string that the answers of a call are likely to share, and allocates it only once.
 func (r *reader) internedString() string {
 	text := r.unquoted()
 	for _, name := range r.interned {

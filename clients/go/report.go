@@ -9,8 +9,8 @@ import (
 // A report of use, such as a Charge or a Fail, is sent whether or not its context has ended. A visitor can end that context,
 // as by closing its sending half, and would otherwise guess passwords for free.
 
-// lateWait is how long a report waits for its answer if its context had already ended. After an error at once, callers would
-// repeat a report that counts. The client's whole timeout would hold them up at a hung node.
+// lateWait is how long a report waits for its answer if its context had already ended. If it failed at once, callers would repeat
+// a report that still counts. If it waited for the client's whole timeout, a hung node would hold them up.
 const lateWait = 100 * time.Millisecond
 
 // waitForReport returns the context that ends the wait for a report's answer.

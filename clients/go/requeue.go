@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// A peek at a window cannot tell a pause from a queue. So a pause also closes a gate: a bucket with the same key, from which
-// nobody takes. All clients give it this window, which sets it apart from the application's own buckets.
+// A peek at a window cannot distinguish a pause from a queue. So a pause also closes a gate: a second bucket with the same key,
+// from which no request takes. gateWindow is the window that all clients give a gate. Its odd length sets it apart from the
+// application's own buckets.
 const gateWindow = 999_983 * time.Millisecond
 
 func gatesOf(checks []Check, cost int, pause time.Duration) (gates []Check) {
@@ -19,12 +20,12 @@ func gatesOf(checks []Check, cost int, pause time.Duration) (gates []Check) {
 }
 
 const (
-	maxChecks = 1000        // in one call
-	tolerance = time.Second // by which the answers about a window and its gate may differ
+	maxChecks = 1000        // maxChecks is the most checks that one call may have.
+	tolerance = time.Second // tolerance is by how much the answers about a window and its gate may differ.
 )
 
-// isPaused peeks at the gates. A reset ends the pause of a window, but leaves its gate closed. So a gate counts only if its
-// window stays in use for as long.
+// isPaused reports whether any of the windows is paused, by a peek at them and their gates. A reset ends the pause of a window,
+// but leaves its gate closed. So a closed gate counts only if its window stays in use for as long.
 func (c *Client) isPaused(ctx context.Context, windows []Check) (bool, error) {
 	peeks := gatesOf(windows, 1, 0)
 	for _, window := range windows {

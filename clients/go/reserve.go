@@ -40,7 +40,7 @@ func (c *Client) ReserveCosts(ctx context.Context, request Request, estimates ma
 const unnamed = ""
 
 func (c *Client) reserve(ctx context.Context, request Request, estimates map[string]int) (Decision, *Reservation, error) {
-	request = request.clone() // Settle must send the same params, flags and limits
+	request = request.clone() // Settle must send the same params, flags and limits.
 	request.Action, request.Mode = Take, All
 	d, err := c.Decide(ctx, request)
 	r := &Reservation{estimates: estimates, allowed: d.Allowed, taken: !d.Degraded || d.Taken, away: d.Away, slots: c.slotsOf(request, d)}
@@ -94,9 +94,9 @@ func withCost(checks []Check, cost int) []Check {
 // never settled, the estimate stays spent and drains like any other units, and slots expire.
 type Reservation struct {
 	estimates            map[string]int
-	allowed, taken, away bool // of the answer to the take
+	allowed, taken, away bool // These describe the answer to the take.
 	send                 func(ctx context.Context, action Action, costs map[string]int) error
-	slots                *slots // nil without any
+	slots                *slots // slots is nil if the take has got none.
 	settled              atomic.Bool
 }
 

@@ -54,8 +54,8 @@ func (c *call) readBody(resp *http.Response) ([]byte, error) {
 // usualHead is the head of a 200 that has only the headers that nodes send, in their spelling. All others are
 // left to net/http, which makes a map of the headers.
 type usualHead struct {
-	size   int // in bytes, with the empty line
-	length int // of the body
+	size   int // size is the length of the head in bytes, with the empty line.
+	length int // length is that of the body.
 	hints  hintHeaders
 }
 

@@ -28,13 +28,13 @@ func (c *Client) releaseUnused(ctx context.Context, request *Request, d *Decisio
 	release()
 }
 
-// slots are those of one take.
+// slots lets the client renew and release the slots of one take.
 type slots struct {
 	holdFor time.Duration
 	send    func(context.Context, Action) (expired bool, err error)
 }
 
-// slotsOf returns nil if the decision has taken none.
+// slotsOf returns the slots that a decision has taken, or nil if it has none.
 func (c *Client) slotsOf(request Request, d Decision) *slots {
 	if d.Hold == "" {
 		return nil
@@ -60,7 +60,7 @@ func (c *Client) slotsOfChecks(checks []Check, result Checked) *slots {
 	}}
 }
 
-// keep is Keep. released ends when the release has been answered or has failed.
+// keep implements [Client.Keep]. released ends when the release has been answered or has failed. It is nil if s is nil.
 func (c *Client) keep(ctx context.Context, s *slots) (release func(), released context.Context) {
 	if s == nil {
 		return func() {}, nil
@@ -71,7 +71,8 @@ func (c *Client) keep(ctx context.Context, s *slots) (release func(), released c
 		defer done()
 		c.renew(ctx, s)
 		<-ctx.Done()
-		if _, err := s.send(released, Release); invalidField(err) != "" { // outages are logged anyway
+		// Only a rejection needs a line, because outages are logged anyway.
+		if _, err := s.send(released, Release); invalidField(err) != "" {
 			c.log.Error("cannot release slots; they will expire", "error", err)
 		}
 	}()

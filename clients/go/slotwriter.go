@@ -18,12 +18,12 @@ import (
 // of known length, so slotWriter withholds its last byte.
 type slotWriter struct {
 	http.ResponseWriter
-	release func() // waits for weir's answer; may be called again
+	release func() // release frees the slots, waits for weir's answer, and may be called again.
 	isHead  bool
 
-	started bool   // whether the status is set
-	left    int64  // bytes that the handler has yet to write; negative if unknown
-	last    []byte // withheld
+	started bool   // started is true once the status is set.
+	left    int64  // left is the number of bytes that the handler has yet to write. It is negative if unknown.
+	last    []byte // last is the withheld last byte, or nil.
 	conn    *hijackedSlots
 }
 
@@ -135,7 +135,8 @@ func (w *slotWriter) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	return hijacked, buffers, nil
 }
 
-// hijackedSlots are slots that a handler shares with its connection.
+// hijackedSlots are the slots of a request whose connection is hijacked. They are released when both of their users have left:
+// the handler, and the connection.
 type hijackedSlots struct {
 	release func()
 	users   atomic.Int32

@@ -6,7 +6,8 @@ import "time"
 // try it last for a while. If most nodes answer late, none is slow: the cause is this process, its network or a flood.
 
 const (
-	// lateMargin is how long an answer must be overdue to be late. It is overdue after overdueAfter of the quickest round trips.
+	// lateMargin is how long an answer must be overdue to be late. It is overdue after overdueAfter times the quickest round
+	// trip.
 	lateMargin = 50 * time.Millisecond
 	// maxLate is the number of late answers in a row that make a node slow. Calls that were under way together count as one.
 	maxLate = 3
@@ -14,9 +15,9 @@ const (
 	lateFor = 5 * time.Second
 )
 
-// lateness describes a node's late answers since its latest prompt one.
+// lateness describes a node's late answers since its latest prompt one. nodePool.mu protects it.
 type lateness struct {
-	answers    int // in a row, to single requests
+	answers    int // answers counts the late answers to single requests in a row.
 	latest     time.Time
 	isReported bool
 }
@@ -43,7 +44,8 @@ func (p *nodePool) isSlow(n *node, now time.Time) bool {
 	return 2*late <= healthy
 }
 
-// noteRoundTrip notes how long an answer to a test took. Beside a primary that is slow from the start, nothing else is quick.
+// noteRoundTrip notes how long the answer to a test took. If a primary is slow from the start, only tests of the other nodes show
+// how quick a round trip can be.
 func (p *nodePool) noteRoundTrip(took time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

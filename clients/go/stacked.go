@@ -8,13 +8,15 @@ import (
 	"sync/atomic"
 )
 
-// question is what a limit has asked weir. Each limit counts, because a handler may dispatch the parts of a batch with
-// its own context, and those look like a request that passes a second limit. So the client only warns of a double count.
+// question is what one Limit or Acquire has asked weir. The client keeps it to warn if a request counts twice. It cannot prevent
+// that: a handler may dispatch the parts of a batch with its own context, and those look like a request that passes a second
+// limit, but must count.
 type question struct {
-	request      Request
-	method, path string // as the limit has seen them; empty if Acquire got none
+	request Request
+	// method and path are as the limit has seen them. They are empty if Acquire got none.
+	method, path string
 
-	recounted atomic.Bool // an inner limit has seen another method
+	recounted atomic.Bool // recounted is set if an inner limit has seen another method.
 
 	readAhead *readAhead // readAhead is nil unless the request has waited for a slot with a body of HTTP/2.
 }
@@ -46,7 +48,8 @@ func (q *question) hasTargetOf(inner *question) bool {
 	return inner.request.Route != "" && inner.request.Route == q.request.Route
 }
 
-// hasSameKeys ignores a param that only one request has, because weir may have read it from the other's path.
+// hasSameKeys reports whether two requests have the same caller, e-mail address and params. It ignores a param that only one
+// request has, because weir may have read it from the other's path.
 func hasSameKeys(a, b *Request) bool {
 	for name, value := range a.Params {
 		if other, ok := b.Params[name]; ok && other != value {
@@ -59,7 +62,8 @@ func hasSameKeys(a, b *Request) bool {
 	return keysOf(a) == keysOf(b)
 }
 
-// commonBucket returns a name in both lists. Routes with different buckets may have {global: 0}, which a decision does not show.
+// commonBucket returns the name of a bucket in both lists, or "". It ignores the global bucket unless that is the only one,
+// because routes with different buckets may have {global: 0}, which a decision does not show.
 func commonBucket(outer, inner []Bucket) string {
 	hasSeveral := len(outer) > 1 || len(inner) > 1
 	for _, a := range outer {

@@ -2,9 +2,10 @@ package weir
 
 import "time"
 
-// Beside a primary, requests reach no other node. Tests then keep their addresses known, and show whether they could take over.
+// While there is a primary, requests reach no other node. Tests then keep the addresses of the other nodes confirmed, and show
+// whether those could take over.
 
-// standbyInterval is the time between two tests of a node beside a primary. It must be below maxUnheard.
+// standbyInterval is the time between two tests of a node beside a primary. It must be below maxUnconfirmed.
 const standbyInterval = time.Minute
 
 // isStandby reports whether a healthy node gets no calls because of a primary. The caller must hold p.mu.
@@ -17,7 +18,7 @@ func (p *nodePool) isStandbyDue(n *node, now time.Time) bool {
 	return p.isStandby(n) && now.Sub(n.tested) >= standbyInterval
 }
 
-// reportStandby takes the outcome of a test. It warns of a failure beside a primary once, until the node has answered.
+// reportStandby logs that a node beside a primary has failed its test. It does so only once, until the node has answered again.
 func (c *Client) reportStandby(n *node, err error) {
 	if c.nodes.noteStandby(n, err) {
 		attributes := withRemedy(err, "node", n.url, "error", err)

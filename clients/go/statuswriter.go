@@ -17,13 +17,14 @@ import (
 type statusWriter struct {
 	http.ResponseWriter
 	permit *Permit
-	isGRPC bool // so a 200 may be a failure
+	isGRPC bool // isGRPC is true for gRPC and Connect streams, where a 200 may be a failure.
 
-	limits http.Header // weir's headers, with the very slices that it has put into the response
+	limits http.Header // limits has weir's headers. The response has the same slices, by which hideHeaders recognizes them.
 
-	status      int  // the first one; 0 until then
-	isBuffered  bool // by http.TimeoutHandler, so the status is open until the handler ends
-	isDiscarded bool // by http.TimeoutHandler
+	status int // status is the first status of the response, or 0 until then.
+	// isBuffered is true while http.TimeoutHandler buffers the response. The status is then not final until the handler ends.
+	isBuffered  bool
+	isDiscarded bool // isDiscarded is true once http.TimeoutHandler has discarded the response.
 }
 
 // serveWithRefund serves an allowed request, and refunds it if its status is listed.
@@ -53,7 +54,8 @@ func (w *statusWriter) setHeaders() {
 	maps.Copy(w.Header(), w.limits)
 }
 
-// hideHeaders removes them again, and returns them. It keeps any that the handler or an inner limit has set, even to the same value.
+// hideHeaders removes weir's headers from the response, and returns them. It keeps any that the handler or an inner limit has
+// set, even to the same value.
 func (w *statusWriter) hideHeaders() http.Header {
 	hidden := make(http.Header)
 	for name, own := range w.limits {
@@ -89,7 +91,7 @@ func (w *statusWriter) end(next http.Handler, panicked, timedOut bool) {
 		w.permit.refund.settleTimeout()
 	case silenceMeansOK(w.ResponseWriter, next):
 		w.settle(http.StatusOK)
-	case w.lists200() || unwrap(w.ResponseWriter) == nil: // without Unwrap, it may be the recorder of Fiber
+	case w.lists200() || unwrap(w.ResponseWriter) == nil: // A writer without Unwrap may be the recorder of Fiber.
 		w.permit.refund.warnOfSilence()
 	}
 }
@@ -131,7 +133,8 @@ func unwrap(w http.ResponseWriter) http.ResponseWriter {
 	return nil
 }
 
-// isFunction reports whether a handler may be a framework's. Those pass a function that continues their chain.
+// isFunction reports whether next is an [http.HandlerFunc]. It may then belong to a framework, because frameworks pass a function
+// that continues their chain.
 func isFunction(next http.Handler) bool {
 	_, ok := next.(http.HandlerFunc)
 	return ok
@@ -147,7 +150,7 @@ func silenceMeansOK(w http.ResponseWriter, next http.Handler) bool {
 	return t.Kind() == reflect.Pointer && t.Elem().PkgPath() == "net/http"
 }
 
-// statusOfGin returns the status that a handler of Gin has chosen. Those write past the middleware's writer.
+// statusOfGin returns the status that a handler of Gin has chosen. Such handlers bypass the middleware's writer.
 func statusOfGin(w http.ResponseWriter) (status int, ok bool) {
 	gin, ok := w.(interface {
 		Status() int
@@ -182,14 +185,14 @@ func (w *statusWriter) settle(status int) {
 	}
 }
 
-// note learns from the error of a write, and returns it.
+// note finds out from the error of a write whether the response was discarded, or the visitor has left. It returns the error.
 func (w *statusWriter) note(err error) error {
 	switch {
 	case err == nil:
 	case errors.Is(err, http.ErrHandlerTimeout):
 		w.isDiscarded = true
 	case errors.Is(err, http.ErrBodyNotAllowed), errors.Is(err, http.ErrContentLength), errors.Is(err, http.ErrNotSupported):
-		// the handler's own mistake
+		// The handler has made a mistake, and the visitor is still there.
 	default:
 		w.permit.refund.noteDisconnect()
 	}
@@ -203,7 +206,7 @@ func (w *statusWriter) WriteHeader(status int) {
 		w.ResponseWriter.WriteHeader(status)
 		return
 	}
-	hidden := w.hideHeaders() // the final status may be a denial
+	hidden := w.hideHeaders() // The final status may be a 4xx that must not show the headers.
 	w.ResponseWriter.WriteHeader(status)
 	maps.Copy(w.Header(), hidden)
 }

@@ -54,7 +54,7 @@ func (u *longUploads) leave(connection any) {
 	}
 }
 
-// watchUpload reads a body of HTTP/2 ahead, and has w.turnsLong signal if it is a long upload.
+// watchUpload reads a body of HTTP/2 ahead. If it turns out to be a long upload, w.turnsLong receives a value.
 //
 // A body with trailers stays unread, and counts as long. The read that reaches its end writes to the map Request.Trailer,
 // which the handler may be copying at that moment.

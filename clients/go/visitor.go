@@ -13,12 +13,13 @@ import (
 // statusClientClosed is nginx's status for a client that has left. gRPC gateways send it, too.
 const statusClientClosed = 499
 
-// visitor tells whether the sender of a request may have caused its failure. A refund would give it work for nothing.
+// visitor determines whether the sender of a request may have caused its failure. If it has, a refund would give it work for
+// free.
 type visitor struct {
 	ctx          context.Context
-	overHTTP     bool      // so a deadline of ctx is the server's, unless the visitor has sent one
-	deadline     time.Time // from the request's headers; may be zero
-	disconnected bool      // a write has failed. After its deadline, ctx cannot tell
+	overHTTP     bool      // overHTTP is true in Limit. A deadline of ctx is then the server's, unless the visitor has sent one.
+	deadline     time.Time // deadline comes from the request's headers. It is zero if they have none.
+	disconnected bool      // disconnected is true if a write has failed. After its deadline, ctx no longer shows a disconnect.
 }
 
 func hasTimedOut(ctx context.Context) bool { return ctx.Err() == context.DeadlineExceeded }
@@ -45,6 +46,7 @@ func (v *visitor) isOutOfTime() bool {
 	return time.Until(v.deadline) <= 0 || hasTimedOut(v.ctx)
 }
 
+// mayHaveCaused reports whether the visitor may have brought a status about, by leaving or by its own deadline.
 func (v *visitor) mayHaveCaused(status int) bool {
 	if status == http.StatusOK || status >= statusClientClosed {
 		return v.hasLeft()
@@ -52,15 +54,17 @@ func (v *visitor) mayHaveCaused(status int) bool {
 	return v.isOutOfTime() && !slices.Contains(denials, status)
 }
 
-// denials refund even after the deadline. A stranger could otherwise spend a customer's quota by sending a timeout.
+// denials are the statuses that refund even after the deadline. A stranger could otherwise spend a customer's quota by sending a
+// timeout.
 var denials = []int{http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound}
 
 var grpcUnits = map[string]time.Duration{
 	"H": time.Hour, "M": time.Minute, "S": time.Second, "m": time.Millisecond, "u": time.Microsecond, "n": time.Nanosecond,
 }
 
-// deadlineOf returns the deadline that a caller of gRPC or Connect has chosen, if any. It is a tenth and 100 ms early, because
-// the caller's clock has started before ours. A malformed timeout has passed, because a framework may read anything into it.
+// deadlineOf returns the deadline that a caller of gRPC or Connect has chosen, or zero. The result is early by a tenth of the
+// timeout and 100 ms, because the caller's clock has started before ours. A malformed timeout counts as passed, because a
+// framework may read anything into it.
 func deadlineOf(header http.Header, arrivedAt time.Time) time.Time {
 	var timeouts []time.Duration
 	for _, text := range header["Connect-Timeout-Ms"] {

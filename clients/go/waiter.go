@@ -35,7 +35,8 @@ type place struct {
 	askIn time.Duration
 }
 
-// ask has what a request adds to its Request in order to wait for a slot. With the zero value, the answer is final.
+// ask has the fields that a request needs beside its Request in order to wait for a slot. With the zero value, the answer is
+// final.
 type ask struct {
 	canQueue bool
 	place    string        // place is empty in the first ask.
@@ -125,7 +126,7 @@ type waiter struct {
 	isLongUpload bool            // isLongUpload says that the waiting room counts the request as a long upload.
 }
 
-// awaitSlot asks until the permit's decision is final. It returns when the last ask began.
+// awaitSlot asks until the permit's decision is final. It returns the time at which the last ask began.
 func (c *Client) awaitSlot(ctx context.Context, p *Permit, e exchange, firstAskAt time.Time) (time.Time, error) {
 	w := &waiter{client: c, question: p.question, request: &p.question.request, decision: &p.decision, exchange: e, firstAskAt: firstAskAt}
 	w.lastTryAt = e.lastTryAt(ctx, firstAskAt)

@@ -15,11 +15,11 @@ import (
 
 // call is an allowed call or stream.
 type call struct {
-	ctx       context.Context   // with the permit
-	headers   map[string]string // of the policy
-	mayHide   bool              // the headers, so they wait for a reply or the status
+	ctx       context.Context   // ctx carries the permit.
+	headers   map[string]string // headers are those of weir's decision.
+	mayHide   bool              // mayHide is true if a refund may hide the headers, so they wait for a reply or the status.
 	added     sync.Once
-	hasWorked atomic.Bool // the stream has sent a message, or received one of many
+	hasWorked atomic.Bool // hasWorked is set once the stream has sent a message, or received one of a client stream.
 }
 
 // addMetadata adds the policy's headers to the response. A call that fails without a reply gets them as trailers,
@@ -51,7 +51,7 @@ func (c *call) outcome(err error) int {
 	return statusOf(err)
 }
 
-// watchedStream tells its call about messages.
+// watchedStream notes in its call when messages are sent or received.
 type watchedStream struct {
 	grpc.ServerStream
 	call           *call

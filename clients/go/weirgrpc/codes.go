@@ -18,7 +18,7 @@ import (
 	weir "weir/clients/go"
 )
 
-// statuses are those that google.rpc.Code names.
+// statuses maps each code to the HTTP status that google.rpc.Code gives it.
 var statuses = map[codes.Code]int{
 	codes.OK: 200, codes.Canceled: 499, codes.Unknown: 500, codes.InvalidArgument: 400, codes.DeadlineExceeded: 504,
 	codes.NotFound: 404, codes.AlreadyExists: 409, codes.PermissionDenied: 403, codes.ResourceExhausted: 429,
@@ -35,7 +35,7 @@ func statusOf(err error) int {
 	return statuses[s.Code()]
 }
 
-// refusalCodes has the statuses of refusals that are not RESOURCE_EXHAUSTED.
+// refusalCodes maps the status of a refusal to its code. Any other status becomes RESOURCE_EXHAUSTED.
 var refusalCodes = map[int]codes.Code{401: codes.Unauthenticated, 403: codes.PermissionDenied, 503: codes.Unavailable}
 
 // refuse sets the trailers of a refusal, and returns its error.

@@ -102,7 +102,7 @@ func (o *Options) serveWith(ctx context.Context, permit *weir.Permit, serve func
 	d := permit.Decision()
 	c := &call{ctx: context.WithValue(ctx, permitKey, permit), headers: d.Headers}
 	c.mayHide = slices.ContainsFunc(d.Refundable, mayRefundDenial)
-	err = errPanic // unless serve returns
+	err = errPanic // If serve panics, the deferred function sees this error.
 	defer func() {
 		if !permit.HidesHeaders(statusOf(err)) {
 			c.addMetadata(err == nil)
@@ -164,7 +164,7 @@ func isBufconn(ctx context.Context) bool {
 	return ok && p.Addr != nil && p.Addr.Network() == "bufconn"
 }
 
-// warnedOfBufconn is the set of clients that have the warning.
+// warnedOfBufconn is the set of clients for which warnOfBufconn has logged.
 var warnedOfBufconn sync.Map
 
 func warnOfBufconn(client *weir.Client) {

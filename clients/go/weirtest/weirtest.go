@@ -19,18 +19,18 @@ import (
 	"weir/policy"
 )
 
-// patience replaces the timeouts, so that a busy machine changes no answer.
+// patience replaces the timeouts of the node and the client, so that a busy machine changes no answer.
 const patience = time.Minute
 
 // Node is a node on the loopback interface. It is safe for concurrent use.
 type Node struct {
-	URL      string // of the API, such as http://127.0.0.1:41873
-	AdminURL string // of the admin API, for overrides and blocks
+	URL      string // URL is the address of the API, such as http://127.0.0.1:41873.
+	AdminURL string // AdminURL is the address of the admin API, for overrides and blocks.
 
 	t      testing.TB
 	node   *node.Node
 	client *weir.Client
-	now    atomic.Int64 // in Unix nanoseconds
+	now    atomic.Int64 // now is the node's clock, in Unix nanoseconds.
 }
 
 // Start starts a node with the policy in a file, and stops it when the test ends. Its clock begins on 1 January 2026
