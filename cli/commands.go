@@ -52,11 +52,11 @@ type commandLine struct {
 
 	PrintVersion kong.VersionFlag `name:"version" help:"Print the version." env:"-"`
 
-	emptyAccount bool // see listsAllByEmptyAccount
+	emptyAccount bool // emptyAccount is true if an empty --account makes a list show all customers, which gets a warning.
 }
 
-// withoutOtherCommands leaves the commands that the arguments do not begin with out of the parser. To read all
-// their tags would take longer than most commands run.
+// withoutOtherCommands returns an option that leaves all commands out of the parser, except the one that the arguments begin
+// with. Reading the tags of all commands would take longer than most commands run.
 func withoutOtherCommands(args []string) kong.Option {
 	var others []string
 	named := false
@@ -76,8 +76,8 @@ func withoutOtherCommands(args []string) kong.Option {
 	return kong.IgnoreFields(`^commandLine\.(` + strings.Join(others, "|") + `)$`)
 }
 
-// listsAllByEmptyAccount reports whether a list has all customers although --account is given. A script may mean that,
-// or have an unset variable.
+// listsAllByEmptyAccount reports whether a command lists all customers because its --account is empty. A script may intend that,
+// or may have an unset variable.
 func listsAllByEmptyAccount(ctx *kong.Context, command any) bool {
 	var customer ask.Customer
 	switch c := command.(type) {

@@ -20,8 +20,8 @@ import (
 // prefix begins the names of all variables that set flags.
 const prefix = "WEIR_"
 
-// validateEnvironment refuses variables that are one typo away from that of a flag: the setting would
-// silently have no effect.
+// validateEnvironment refuses variables that are one typo away from a flag's variable, because the setting would silently have no
+// effect.
 func validateEnvironment(environment []string) error {
 	var errs []error
 	for _, name := range unknownVariables(environment) {
@@ -33,8 +33,8 @@ func validateEnvironment(environment []string) error {
 	return errors.Join(errs...)
 }
 
-// warnOfEnvironment names the other unknown variables. They are no error, because applications and
-// deploy scripts have their own, such as WEIR_URL.
+// warnOfEnvironment warns of the unknown variables that are not typos. They are not errors, because applications and deploy
+// scripts have their own, such as WEIR_URL.
 func warnOfEnvironment(command any, stderr io.Writer) {
 	for _, name := range unknownVariables(os.Environ()) {
 		hint := "weir serve --help shows the variable of each flag"
@@ -49,8 +49,8 @@ func warnOfEnvironment(command any, stderr io.Writer) {
 	}
 }
 
-// unknownVariables returns the variables that look like those of flags and set none. The names of
-// variables for tests begin with WEIR_TEST_.
+// unknownVariables returns the variables that begin with WEIR_, but set no flag. It leaves out those that Kubernetes adds, and
+// those for tests, which begin with WEIR_TEST_.
 func unknownVariables(environment []string) (names []string) {
 	for _, entry := range slices.Sorted(slices.Values(environment)) {
 		name, _, _ := strings.Cut(entry, "=")
@@ -80,7 +80,7 @@ var serviceLink = regexp.MustCompile(`^WEIR_(\w+_)?` +
 
 // closestVariable returns the known variable that was probably meant, or "".
 func closestVariable(name string) string {
-	var flags []string // without the prefix, which would make all names similar
+	var flags []string // The common prefix is cut off, because it would make all names similar.
 	for _, k := range knownVariables() {
 		flags = append(flags, strings.TrimPrefix(k, prefix))
 	}
@@ -100,7 +100,7 @@ var knownVariables = sync.OnceValue(func() (names []string) {
 	return names
 })
 
-// A source is where the value of a flag comes from. A later one takes precedence.
+// A source is where the value of a flag comes from. A higher constant takes precedence.
 type source int
 
 const (
@@ -109,10 +109,11 @@ const (
 	fromArguments
 )
 
-// settleAlternatives clears the flag that loses, where two flags of a command are alternatives.
+// settleAlternatives chooses between flags that are alternatives: --http or --admin, and --csv or --json. It clears --admin or
+// --json if that flag loses by its source.
 func settleAlternatives(ctx *kong.Context) {
 	if _, serves := ctx.Selected().Target.Addr().Interface().(*serveFlags); serves {
-		return // a node listens on both ports
+		return // A node listens on both ports.
 	}
 	_, httpSource := findFlag(ctx, "http")
 	admin, adminSource := findFlag(ctx, "admin")
@@ -126,7 +127,8 @@ func settleAlternatives(ctx *kong.Context) {
 	}
 }
 
-// raiseDefaultTimeout gives weir usage the time in which a node collects the names of all members.
+// raiseDefaultTimeout gives weir usage a default timeout of a minute, in which a node collects the customers' names from all
+// members.
 func raiseDefaultTimeout(ctx *kong.Context) {
 	usage, isUsage := ctx.Selected().Target.Addr().Interface().(*ask.Usage)
 	if _, from := findFlag(ctx, "timeout"); isUsage && from == fromDefault {
@@ -134,7 +136,7 @@ func raiseDefaultTimeout(ctx *kong.Context) {
 	}
 }
 
-// chooseShownPolicy lets weir policy show ask a node if its arguments name one.
+// chooseShownPolicy makes weir policy show ask a running node if its arguments have --admin.
 func chooseShownPolicy(ctx *kong.Context) error {
 	show, isShow := ctx.Selected().Target.Addr().Interface().(*ask.Show)
 	if _, from := findFlag(ctx, "admin"); !isShow || from != fromArguments {

@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// expected returns the value of --expect. A node that looks for others is not meant to count alone.
+// expected returns the value of --expect, or its default. That is 2 if --join names another node, because such a node is not
+// meant to count alone.
 func (f *serveFlags) expected() int {
 	switch {
 	case f.Expect != nil:
@@ -19,7 +20,7 @@ func (f *serveFlags) expected() int {
 	return 1
 }
 
-// isOwnSeed reports whether a seed is this node's gossip address. A name never is, because it may get further addresses.
+// isOwnSeed reports whether a seed is this node's gossip address. A DNS name never counts, because it may get further addresses.
 func (f *serveFlags) isOwnSeed(seed string) bool {
 	at, err := netip.ParseAddrPort(strings.TrimPrefix(seed, "dns+"))
 	host, port, _ := net.SplitHostPort(f.Gossip)

@@ -113,7 +113,7 @@ func parseFlags(args []string, stdout io.Writer) (command any, line *commandLine
 	if err := refuseRepeatedPolicy(ctx, command); err != nil {
 		return nil, nil, err
 	}
-	if _, isProxy := command.(*proxyFlags); isProxy { // it reads no variables
+	if _, isProxy := command.(*proxyFlags); isProxy { // The proxy reads no variables.
 		return command, line, nil
 	}
 	if err := validateEnvironment(os.Environ()); err != nil {
@@ -128,7 +128,7 @@ func parseFlags(args []string, stdout io.Writer) (command any, line *commandLine
 	return command, line, nil
 }
 
-// config checks the flags and returns the configuration of the node.
+// config validates the flags and returns the configuration of the node.
 func (f *serveFlags) config(stderr io.Writer) (daemon.Config, error) {
 	if err := errors.Join(f.validateAddresses(), f.validateValues()); err != nil {
 		return daemon.Config{}, err
@@ -155,7 +155,7 @@ func (f *serveFlags) config(stderr io.Writer) (daemon.Config, error) {
 			Envoy:          f.Envoy,
 			Advertise:      f.Advertise,
 			Join:           f.Join,
-			JoinTimeout:    max(f.JoinTimeout, 1), // the node takes 0 for its default
+			JoinTimeout:    max(f.JoinTimeout, 1), // The node would take 0 for its default.
 			Expect:         f.expected(),
 			Cluster:        f.Cluster,
 			ForwardTimeout: f.ForwardTimeout,
@@ -193,7 +193,8 @@ func (f *serveFlags) config(stderr io.Writer) (daemon.Config, error) {
 // lacksStorage reports whether the operator has neither given a snapshot, nor accepted that a stop loses all counts.
 func (f *serveFlags) lacksStorage() bool { return f.Snapshot == "" && !f.InMemory }
 
-// listener is an address with the flag that protects it from strangers.
+// listener describes an address at which a node listens. flag sets the address, protection is the flag that keeps unauthenticated
+// clients out, and file is that flag's value. protection is empty if the operator has waived it.
 type listener struct{ flag, address, protection, file string }
 
 func (f *serveFlags) listeners() []listener {
@@ -213,7 +214,7 @@ func (f *serveFlags) listeners() []listener {
 	return all
 }
 
-// waiver returns the flag that lets strangers use the listener, and as little else as possible.
+// waiver returns the narrowest flag that allows the listener to run without protection.
 func (l listener) waiver() string {
 	if l.flag == "envoy" {
 		return "envoy-no-token"
@@ -221,11 +222,11 @@ func (l listener) waiver() string {
 	return "insecure"
 }
 
-// open reports whether strangers can use the listener.
+// open reports whether other machines can reach the listener although it lacks the protection that it needs.
 func (l listener) open() bool { return l.protection != "" && l.file == "" && reachable(l.address) }
 
-// validateAddresses refuses addresses that others cannot reach, and without --insecure those that
-// strangers can use.
+// validateAddresses refuses addresses that other nodes cannot reach. Without --insecure, it also refuses addresses that other
+// machines can use without credentials.
 func (f *serveFlags) validateAddresses() error {
 	if f.Advertise != "" {
 		if err := validateAdvertise(f.Advertise); err != nil {
@@ -245,7 +246,7 @@ func (f *serveFlags) validateAddresses() error {
 		if strings.Contains(host, "%") {
 			return fmt.Errorf("--%s: %s has a zone; use an address without one", a.flag, a.address)
 		}
-		if unspecified(host) && f.Advertise == "" && a.flag != "envoy" { // other members do not need that one
+		if unspecified(host) && f.Advertise == "" && a.flag != "envoy" { // Other members never call Envoy's port.
 			return fmt.Errorf("--advertise: give the address of this machine, because others cannot reach --%s %s; "+
 				"a single node may use --advertise localhost", a.flag, a.address)
 		}
@@ -269,7 +270,7 @@ func hostOf(flag, address string) (string, error) {
 	return host, nil
 }
 
-// validateAdvertise is checkHost, but also accepts a network.
+// validateAdvertise is like validateHost, but also accepts a network.
 func validateAdvertise(host string) error {
 	if !strings.Contains(host, "/") {
 		return validateHost(host)
@@ -280,7 +281,7 @@ func validateAdvertise(host string) error {
 	return nil
 }
 
-// validateHost reports why others could not reach a node at the host.
+// validateHost returns an error if other nodes could not reach a node at the host.
 func validateHost(host string) error {
 	if unspecified(host) {
 		return fmt.Errorf("others cannot reach %q; write the address of this machine", host)

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// garbageLimit keeps a large heap from doubling between two collections. Even a node that allocates nothing for its
-// decisions fills that space in the end, because gossip makes garbage.
+// garbageLimit keeps a large heap from doubling between two collections. Even a node that allocates nothing for its decisions
+// fills that space in the end, because gossip makes garbage. percent is the collector's percentage in force.
 type garbageLimit struct{ percent int }
 
 // adjust sets the collector's percentage for the present heap, unless the operator has set GOGC.
@@ -51,9 +51,10 @@ func (g *garbageLimit) adjustOften() (stop func()) {
 	return func() { stopped <- struct{}{} }
 }
 
-// garbagePercent returns how much garbage a live heap may have: as much as itself up to 32 MiB, and beyond that 32 MiB or
-// 15 %. A collection takes time only for the part with pointers, so if that exceeds 64 MiB, its excess is allowed too, up to half
-// of the heap in all. The result has steps of five, because each change stops the world.
+// garbagePercent returns the collector's percentage for a live heap. A heap may have as much garbage as its own size up to 32
+// MiB, and beyond that 32 MiB or 15 %. A collection takes time only for the part with pointers. So if that part exceeds 64 MiB,
+// its excess is allowed as further garbage, up to half of the heap in all. The result is a multiple of five, because each change
+// stops the world.
 func garbagePercent(live, withPointers uint64) int {
 	const ample = 32 << 20
 	excess := max(withPointers, 2*ample) - 2*ample
@@ -61,8 +62,8 @@ func garbagePercent(live, withPointers uint64) int {
 	return 5 * int(min(max((20*garbage+live/2)/max(live, 1), 3), 20))
 }
 
-// limitHeap makes Go collect garbage before the available memory runs out, unless the operator has set GOMEMLIMIT. The
-// rest is for the binary and the kernel.
+// limitHeap makes Go collect garbage before the available memory runs out, unless the operator has set GOMEMLIMIT. It leaves
+// about an eighth of the memory to the binary and the kernel.
 //
 // Go counts buffers even if nothing has touched them, so thousands of idle connections can keep the collector running.
 // A node must accept that, because their next calls touch the buffers. A proxy sets no limit.

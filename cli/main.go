@@ -13,7 +13,7 @@ import (
 	"weir/cli/internal/console"
 )
 
-// version is that of the release, or empty.
+// version is the version of the release, or empty in other builds.
 var version string
 
 // Main executes the command line of the process, and returns its exit status.
@@ -49,8 +49,8 @@ func execute(args []string, stdout, stderr io.Writer) (status int, err error) {
 		return console.ExitOK, nil
 	}
 	switch command.(type) {
-	case *serveFlags: // warns through its queue
-	case *proxyFlags: // reads no variables
+	case *serveFlags: // A node warns by itself, through its log queue.
+	case *proxyFlags: // The proxy reads no variables.
 	default:
 		warnOfEnvironment(command, stderr)
 	}

@@ -21,19 +21,19 @@ var (
 	// verbs are more likely meant as a subcommand than as an account, as in weir block list.
 	verbs = []string{"add", "all", "delete", "get", "help", "list", "ls", "remove", "rm", "set", "show", "status"}
 
-	// curlLookalikes are flags of curl that resemble one of weir probe.
+	// curlLookalikes are flags of curl that resemble a flag of weir probe, and so must not count as typos.
 	curlLookalikes = []string{"--cert", "--crlf", "--head", "--rate"}
 
 	// unknownCaller matches the parser's error for the flags by which weir why and weir block name other callers.
 	unknownCaller = regexp.MustCompile(`^unknown flag --(ip|caller)\b`)
 	unknownFlag   = regexp.MustCompile(`^unknown flag -[\w.#:-]*`)
 	callerHash    = regexp.MustCompile(`^[0-9a-f]{16}$`)
-	namedValue    = regexp.MustCompile(`^[^=]+=[^=]`) // but not the padding of Base64
+	namedValue    = regexp.MustCompile(`^[^=]+=[^=]`) // namedValue matches NAME=VALUE, but not the padding of Base64.
 	subjectFlag   = regexp.MustCompile(`^--(account|caller|ip|param)(=|$)`)
 	plainWord     = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
 )
 
-// explainUsage adds to an error of the parser what to write instead.
+// explainUsage rewrites an error of the parser, so that it says what to write instead.
 func explainUsage(err error, args []string, parser *kong.Kong) error {
 	text := err.Error()
 	argument, unexpected := strings.CutPrefix(text, "unexpected argument ")
@@ -45,9 +45,9 @@ func explainUsage(err error, args []string, parser *kong.Kong) error {
 		return fmt.Errorf("unknown command %q; use weir decide --action %[1]s", args[0])
 	case slices.Contains(customerCommands, args[0]) && unknownCaller.MatchString(text):
 		return fmt.Errorf("%s; weir %s covers accounts and params, so give --account or --param", unknownCaller.FindString(text), args[0])
-	case args[0] == "probe" && unexpected: // the argument may be a credential
+	case args[0] == "probe" && unexpected: // The argument may be a credential, so the error must not repeat it.
 		return errors.New("unexpected argument; give one URL, and put each header and body in quotes")
-	case args[0] == "probe" && unknownFlag.MatchString(text): // the parser's guess would mislead, as -h does for -k
+	case args[0] == "probe" && unknownFlag.MatchString(text): // The parser's guess would mislead, as -h does for -k.
 		return explainProbeFlag(err, unknownFlag.FindString(text))
 	case failed != nil && unknownFlag.MatchString(text):
 		return explainFlag(failed, args)
@@ -73,7 +73,8 @@ func explainUsage(err error, args []string, parser *kong.Kong) error {
 	return fmt.Errorf("unknown command %q; commands: %s", argument, strings.Join(names, ", "))
 }
 
-// explainProbeFlag suggests a flag for a misspelt long one. Any other is probably curl's.
+// explainProbeFlag returns the error for an unknown flag of weir probe. It suggests a correction for a misspelt long flag. Any
+// other flag is probably curl's.
 func explainProbeFlag(err error, problem string) error {
 	var names []string
 	if failed, ok := errors.AsType[*kong.ParseError](err); ok {
@@ -89,7 +90,7 @@ func explainProbeFlag(err error, problem string) error {
 	return fmt.Errorf("%s; curl's other flags are not supported, and weir help probe lists the probe's", problem)
 }
 
-// flagFor returns the flag that a value without one was probably meant for, or "".
+// flagFor returns the flag that the user has probably left out before a value, or "".
 func flagFor(value string) string {
 	address, _, _ := strings.Cut(value, "/")
 	switch _, err := netip.ParseAddr(address); {

@@ -11,7 +11,8 @@ import (
 	"weir/internal/english"
 )
 
-// foreignFlags has the flags of other programs, and those of weir that do their job. The first that a command has is meant.
+// foreignFlags maps the flags of other programs to the flags of weir that do their job. The hint names the first of ours that the
+// command has.
 var foreignFlags = []struct{ theirs, ours []string }{
 	{[]string{"--config", "--config-file", "--conf", "--rules"}, []string{"--policy"}},
 	{[]string{"--peers", "--peer", "--seeds", "--seed", "--members"}, []string{"--join"}},

@@ -23,7 +23,7 @@ type output struct{ stdout, stderr *logqueue.Queue }
 func newOutput(stdout, stderr io.Writer, format string, level slog.Level) output {
 	logger := func(w io.Writer) *slog.Logger { return newLogger(w, format, level) }
 	out := output{logqueue.New(stdout, logger), logqueue.New(stderr, logger)}
-	if stderr == os.Stderr { // net/http and gRPC would write some errors there themselves
+	if stderr == os.Stderr { // Otherwise net/http and gRPC would write some errors past the queue.
 		log.SetOutput(out.stderr)
 		grpclog.SetLoggerV2(grpclog.NewLoggerV2(io.Discard, io.Discard, out.stderr))
 	}

@@ -48,8 +48,8 @@ func spendingBuckets(route *policy.Route) (buckets []*policy.Bucket) {
 	return buckets
 }
 
-// isUsedUpBy reports whether a caller who keeps hitting the shorter limit of second would exhaust first. With block_for, that is
-// the purpose of first. Slots return at a refusal.
+// isUsedUpBy reports whether a caller who keeps hitting the shorter limit of second would exhaust first. It is false if first has
+// block_for, because being exhausted is then its purpose, or if first has slots, which return at a refusal.
 func isUsedUpBy(first, second *policy.Bucket) bool {
 	if first.BlockFor != nil || first.Rule.Traits().Tickets || !hasSameKey(first, second) {
 		return false

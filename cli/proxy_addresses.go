@@ -48,7 +48,7 @@ func (f *proxyFlags) hasUnixSocket() bool {
 
 func (f *proxyFlags) isReachable() bool { return !f.hasUnixSocket() && reachable(f.address()) }
 
-// adminAddress returns "" if the proxy has no admin port.
+// adminAddress returns the address of the proxy's admin port, or "" if it has none.
 func (f *proxyFlags) adminAddress() string {
 	if f.Policy != "" {
 		return cmp.Or(f.Admin, "127.0.0.1:8081")
@@ -128,7 +128,7 @@ func isSamePort(a, b string) bool {
 	return first == second && first != 0
 }
 
-// addressesOf returns none if the name has none yet. The application may start later, so that is no error.
+// addressesOf returns the IP addresses of a host. A name without any is not an error, because the application may start later.
 func addressesOf(host string) []netip.Addr {
 	const timeout = 2 * time.Second
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)

@@ -29,11 +29,11 @@ import (
 	"weir/proxy"
 )
 
-// ownNodeTimeout is long, because there is no other node to ask. When thousands of visitors have waited for a restart, a
-// short one would refuse some of them, and count others twice.
+// ownNodeTimeout is the client's timeout for a node inside the proxy. It is long, because there is no other node to ask. When
+// thousands of visitors have waited for a restart, a short timeout would refuse some of them, and count others twice.
 const ownNodeTimeout = 30 * time.Second
 
-// openNode starts a lone node, whose other ports the system chooses on loopback.
+// openNode starts a single node inside this process. Except for the admin port, the system chooses its ports, on loopback.
 func (f *proxyFlags) openNode(running context.Context, c proxy.Config, out output) (backend, error) {
 	rules, warnings, err := file.Load(f.Policy)
 	if err != nil {
@@ -53,7 +53,7 @@ func (f *proxyFlags) openNode(running context.Context, c proxy.Config, out outpu
 	config := daemon.Config{
 		Config: node.Config{
 			Cluster: overview.ProxyLabel,
-			Name:    "proxy", // the same after a restart, or the snapshot would miss a member
+			Name:    "proxy", // The name must survive a restart, or the snapshot would miss a member.
 			Admin:   flags.Admin, Policy: rules, PolicyFile: f.Policy, Snapshot: f.Snapshot, Version: versionText(), Log: c.Log,
 		},
 		AdminHosts:      flags.adminHosts(),
@@ -80,7 +80,7 @@ func (f *proxyFlags) openNode(running context.Context, c proxy.Config, out outpu
 		close: func(ctx context.Context) error {
 			signal.Stop(hangups)
 			stop()
-			defer tasks.Wait() // Close ends the wait for a file
+			defer tasks.Wait() // Close ends a reload that waits for a file.
 			return n.Close(ctx)
 		},
 	}, nil
@@ -93,7 +93,8 @@ func requireFallback(rules *policy.Policy) error {
 	return nil
 }
 
-// fieldsOfForwardAuth returns those that the policy sets. It reads the source, because the policy has defaults in their place.
+// fieldsOfForwardAuth returns the fields for forward auth that the policy sets. It reads the source, because the parsed policy
+// has defaults for missing fields.
 func fieldsOfForwardAuth(rules *policy.Policy) (fields []string) {
 	var set struct {
 		ForwardAuth any            `yaml:"forward_auth"`
@@ -128,7 +129,7 @@ func (f *proxyFlags) openCluster(_ context.Context, c proxy.Config, _ output) (b
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
 	ok := func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "ok\n") }
 	mux.HandleFunc("GET /healthz", ok)
-	mux.HandleFunc("GET /readyz", ok) // for weir ready. Without nodes the proxy still serves, by --when-away
+	mux.HandleFunc("GET /readyz", ok) // /readyz is for weir ready. Without nodes the proxy still serves, as --when-away says.
 	const timeout, maxConnections = 10 * time.Second, 64
 	server := &http.Server{Handler: mux, ReadTimeout: timeout, WriteTimeout: timeout}
 	server.ErrorLog = slog.NewLogLogger(c.Log.Handler(), slog.LevelWarn)

@@ -35,7 +35,7 @@ func (f *proxyFlags) closedRoutes() (routes []*policy.Route, _ error) {
 func verifyClosed(ctx context.Context, limits *weir.Client, routes []*policy.Route, headers proxy.Headers) error {
 	for _, route := range routes {
 		request := weir.Request{Action: weir.Peek, Route: route.Name, Known: true, Caller: weir.Caller{Account: "1", IP: "192.0.2.1"}}
-		request.Params = map[string]string{} // a bucket that lacks one would reject the peek before the answer names the route
+		request.Params = map[string]string{} // If a bucket lacked a param, weir would reject the peek instead of naming the route.
 		for _, name := range route.Params {
 			request.Params[name] = "1"
 		}

@@ -13,7 +13,7 @@ import (
 	weir "weir/clients/go"
 )
 
-// rereadEvery is how often a proxy looks for a changed token or CA. Nodes do so as often.
+// rereadEvery is how often a proxy looks for a changed token or CA. Nodes use the same interval.
 const rereadEvery = 2 * time.Second
 
 // proxyCredentials are the contents of --token-file and --ca.
@@ -54,10 +54,11 @@ type rotation struct {
 	log               *slog.Logger
 
 	inForce  proxyCredentials
-	failures int // in a row
+	failures int // failures counts the failed reloads in a row.
 }
 
-// followRotations rereads the files until the context ends. Nobody need wait for that, because a read may hang.
+// followRotations rereads the files in the background until the context ends. The caller cannot wait for that end, because a read
+// may hang.
 func (f *proxyFlags) followRotations(ctx context.Context, limits *weir.Client, c weir.Config) {
 	r := rotation{
 		tokenFile: unlessPipe(f.TokenFile), caFile: unlessPipe(f.CA),
@@ -82,7 +83,7 @@ func (f *proxyFlags) followRotations(ctx context.Context, limits *weir.Client, c
 	}()
 }
 
-// unlessPipe returns the path, or "" if it can be read only once.
+// unlessPipe returns the path, or "" if it is not a regular file, and so can be read only once.
 func unlessPipe(path string) string {
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
 		return ""
@@ -90,7 +91,7 @@ func unlessPipe(path string) string {
 	return path
 }
 
-// reload applies both files or neither. isAsked makes it log the result even if that is no news.
+// reload applies both files or neither. isAsked is true after SIGHUP, and makes it log the result even if nothing has changed.
 func (r *rotation) reload(isAsked bool) {
 	next, err := r.inForce.read(r.tokenFile, r.caFile)
 	hasChanged := err == nil && !next.equal(r.inForce)
@@ -107,7 +108,8 @@ func (r *rotation) reload(isAsked bool) {
 	}
 }
 
-// refuse logs the second failure in a row. While an operator replaces a file, it may be missing for a moment.
+// refuse counts a failed reload. It logs only the second failure in a row, or one after SIGHUP, because a file may be missing for
+// a moment while an operator replaces it.
 func (r *rotation) refuse(err error, isAsked bool) {
 	const logged = 2
 	if r.failures++; isAsked || r.failures == logged {

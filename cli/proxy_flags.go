@@ -15,7 +15,7 @@ import (
 	"weir/proxy"
 )
 
-// proxyFlags have no variables, because those of a node have the same names.
+// proxyFlags are the flags of weir proxy. They read no environment variables, because a node's variables have the same names.
 type proxyFlags struct {
 	Listen      string   `help:"Address for visitors, or for the proxy in front. A socket from systemd replaces it." default:"127.0.0.1:8000" placeholder:"HOST:PORT" env:"-"`
 	To          string   `help:"The application: http://HOST:PORT, https://, h2c:// or unix:///PATH. Required." placeholder:"URL" env:"-"`
@@ -41,12 +41,12 @@ type proxyFlags struct {
 	LogFormat string     `help:"text or json." enum:"text,json" default:"text" placeholder:"FORMAT" env:"-" group:"Log, on standard error:"`
 	LogLevel  slog.Level `help:"debug, info, warn or error." default:"info" placeholder:"LEVEL" env:"-" group:"Log, on standard error:"`
 
-	socket net.Listener // from systemd, in place of Listen; may be nil
+	socket net.Listener // socket is the listener from systemd, which replaces Listen. It is nil without one.
 }
 
-const maxTrustedHops = 1000 // as in a policy
+const maxTrustedHops = 1000 // maxTrustedHops is the same bound as in a policy.
 
-// config checks the flags, and returns those of the proxy itself.
+// config validates the flags, and returns the configuration of the proxy itself, without its backend.
 func (f *proxyFlags) config() (c proxy.Config, err error) {
 	if err := errors.Join(f.validateValues(), f.validateSource(), f.validateAddresses()); err != nil {
 		return c, err
@@ -74,7 +74,7 @@ func (f *proxyFlags) validateValues() error {
 	switch {
 	case f.To == "":
 		return errors.New("--to: give the address of the application, such as http://127.0.0.1:3000")
-	case f.TrustedHops == nil: // either default would fail silently
+	case f.TrustedHops == nil: // Any default would be silently wrong for some sites.
 		return errors.New("--trusted-hops: give 0 if visitors connect directly, or 1 behind one proxy that sets X-Forwarded-For")
 	case *f.TrustedHops < 0 || *f.TrustedHops > maxTrustedHops:
 		return fmt.Errorf("--trusted-hops: write a number from 0 to %d", maxTrustedHops)
@@ -86,7 +86,7 @@ func (f *proxyFlags) validateValues() error {
 	return nil
 }
 
-// validateSource refuses flags that do not belong to the source of decisions: a node of its own, or a cluster.
+// validateSource refuses flags that do not belong to the chosen source of decisions: a node inside the proxy, or a cluster.
 func (f *proxyFlags) validateSource() error {
 	hasNode := f.Policy != ""
 	hasCluster := len(f.Nodes) > 0

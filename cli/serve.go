@@ -60,7 +60,7 @@ func (f *serveFlags) serve(out output) (status int, err error) {
 	stopAdjusting()
 	switch {
 	case errors.Is(err, context.Canceled):
-		return console.ExitOK, nil // stopped while it started
+		return console.ExitOK, nil // A signal has stopped the node while it started.
 	case errors.Is(err, errStartHangs):
 		return console.ExitFailed, err
 	case err != nil:
@@ -68,12 +68,12 @@ func (f *serveFlags) serve(out output) (status int, err error) {
 	}
 	if running.Err() == nil {
 		f.logAdvice(log)
-		out.flush(running) // so that the ready line follows the log of the start
+		out.flush(running) // The ready line must follow the log of the start.
 		printReady(out.stdout, f.LogFormat, n.Self(), n.EnvoyAddress())
 		notifySystemd(log, "READY=1\nSTATUS=ready for traffic")
 	}
 	var reloads sync.WaitGroup
-	defer reloads.Wait() // Close ends the wait for a file
+	defer reloads.Wait() // Close ends a reload that waits for a file.
 	reloads.Go(func() { reloadAtSignals(running, hangups, n.Reload) })
 	garbage.adjustUntil(running)
 	log.Info("stopping")
@@ -99,7 +99,7 @@ func printReady(stdout io.Writer, format string, self ring.Member, envoy string)
 	fmt.Fprintln(stdout, append([]any{"weir", self.Name, "ready"}, addresses...)...)
 }
 
-// explain replaces the field of node.Config in an error by its flag, with the file that it names.
+// explain rewrites an error about a field of node.Config, so that it names the flag and the flag's file instead.
 func (f *serveFlags) explain(err error) error {
 	invalid, ok := errors.AsType[*node.ConfigError](err)
 	if !ok {
@@ -120,7 +120,7 @@ func (f *serveFlags) explain(err error) error {
 	case "ca":
 		flag, file = "tls-ca", f.TLSCA
 	}
-	var unread *fs.PathError // names the file itself
+	var unread *fs.PathError // Such an error names the file itself.
 	if file != "" && !errors.As(err, &unread) {
 		flag += " " + file
 	}

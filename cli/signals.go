@@ -31,12 +31,12 @@ func untilSignal(out output, message string) (running context.Context, release f
 	}
 }
 
-// sameStop is how long further signals belong to the first: service managers, containers and
-// terminals may send one to the process and another to its group.
+// sameStop is how long further signals count as part of the first. Service managers, containers and terminals may send one signal
+// to the process and another to its group.
 const sameStop = time.Second
 
-// obey calls stop at the first signal, and abort at one that comes later than sameStop. It returns
-// after abort, or when the channel is closed.
+// obey calls stop at the first signal, and abort at any signal that comes more than sameStop later. It returns after abort, or
+// when the channel is closed.
 func obey(signals <-chan os.Signal, stop, abort func()) {
 	<-signals
 	stop()
@@ -63,7 +63,8 @@ func reloadAtSignals(running context.Context, signals <-chan os.Signal, reload f
 
 var errStartHangs = errors.New("the node was still starting at the end of --drain-timeout; check the disks and mounts of its files")
 
-// awaitStart returns the result of open. A file may hang, so once the context has ended, it waits only for the timeout.
+// awaitStart calls open, and returns its result. The read of a file may hang, so once the context has ended, awaitStart waits at
+// most for the timeout.
 func awaitStart(running context.Context, timeout time.Duration, open func() (*node.Node, error)) (*node.Node, error) {
 	var n *node.Node
 	var err error

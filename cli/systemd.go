@@ -29,7 +29,7 @@ func notifySystemd(log *slog.Logger, state string) {
 // socketOfSystemd returns the listener that a socket unit has passed to this process, or nil. systemd keeps the socket
 // open between two processes, so that connections wait in the kernel.
 func socketOfSystemd() (net.Listener, error) {
-	if os.Getenv("LISTEN_PID") != strconv.Itoa(os.Getpid()) { // the variables may be those of a parent
+	if os.Getenv("LISTEN_PID") != strconv.Itoa(os.Getpid()) { // The variables may be inherited from a parent process.
 		return nil, nil
 	}
 	if count := os.Getenv("LISTEN_FDS"); count != "1" {

@@ -13,13 +13,13 @@ import (
 	"weir/policy"
 )
 
-// routeCost says what the slowest usual request of a route waits for.
+// routeCost describes the round trips that the slowest usual request of a route waits for.
 type routeCost struct {
-	groups          [][]*policy.Bucket // neighbours that share a partition
-	apart           [2]*policy.Bucket  // share a partition without being neighbours; may be nil
-	readsOtherPlans bool               // a further round reads the counts of other plans
-	all             bool               // the groups are taken in mode all
-	leading         int                // so many groups are taken in order before that
+	groups          [][]*policy.Bucket // groups has the route's buckets in order. Neighbours that share a partition form a group.
+	apart           [2]*policy.Bucket  // apart has two buckets that share a partition without being neighbours, or nil twice.
+	readsOtherPlans bool               // readsOtherPlans is true if a further round reads the counts of other plans.
+	all             bool               // all is true if the groups are taken together, as in mode all.
+	leading         int                // leading is the number of groups that are taken in order before the others.
 }
 
 // beginAlike begins the advice that puts many counts into one partition.
@@ -53,9 +53,10 @@ func writeRoundTrips(w io.Writer, p *policy.Policy) error {
 	return nil
 }
 
-// costOf plans requests that meet all conditions of a route, with and without an account, and returns the cost of the slower.
+// costOf plans two requests that meet all conditions of a route, with and without an account, and returns the cost of the slower
+// one.
 func costOf(p *policy.Policy, route *policy.Route) (slowest routeCost) {
-	keys := policy.NewKeys([16]byte{}, math.MaxInt32) // so many partitions that only equal keys share one
+	keys := policy.NewKeys([16]byte{}, math.MaxInt32) // With so many partitions, only equal keys share one.
 	for _, account := range []string{"1", ""} {
 		req := fullRequest(p, route)
 		req.Caller.Account = account
@@ -93,7 +94,7 @@ func fullRequest(p *policy.Policy, route *policy.Route) *policy.Request {
 }
 
 func costOfPlan(plan *policy.Plan) (cost routeCost) {
-	latest := make(map[uint32]*policy.Bucket) // by partition
+	latest := make(map[uint32]*policy.Bucket) // latest has the latest bucket in each partition.
 	for i, b := range plan.Buckets {
 		partition := plan.Checks[i].Partition
 		if i == plan.Leading {
@@ -115,7 +116,8 @@ func costOfPlan(plan *policy.Plan) (cost routeCost) {
 	return cost
 }
 
-// roundTrips counts that of the client, which asks the owner of the first group.
+// roundTrips returns the number of round trips, or their range. It includes the client's call, which goes to the owner of the
+// first group.
 func (c routeCost) roundTrips() string {
 	least, most := max(len(c.groups), 1), max(len(c.groups), 1)
 	if together := len(c.groups) - c.leading; c.all && together > 1 {

@@ -13,8 +13,7 @@ import (
 	"weir/internal/sheet"
 )
 
-// withParser returns an option with which flags of the type T are read by parse. The errors of the library
-// suggest no value.
+// withParser returns an option that makes kong read flags of the type T with parse. Kong's own errors suggest no valid value.
 func withParser[T any](parse func(text string) (T, error)) kong.Option {
 	return kong.TypeMapper(reflect.TypeFor[T](), kong.MapperFunc(func(ctx *kong.DecodeContext, target reflect.Value) error {
 		var text string

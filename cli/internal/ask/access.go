@@ -32,12 +32,12 @@ type Access struct {
 	Timeout   time.Duration `help:"How long to wait for the answer." default:"5s" placeholder:"DURATION" group:"Node to ask:"`
 	JSON      bool          `name:"json" help:"Print the answer as the node sends it." group:"Output:"`
 
-	chosen   string    // see choose
-	files    *files    // see load
-	warnings io.Writer // see WarnTo
+	chosen   string    // chosen is the node that choose has picked from several addresses, or empty.
+	files    *files    // files has the contents of the flags' files. It is nil until load has read them.
+	warnings io.Writer // warnings receives warnings. It is nil before WarnTo, and after the warning about a proxy.
 }
 
-const maxAnswer = 8 << 20 // bytes; a cluster of a thousand members takes less
+const maxAnswer = 8 << 20 // maxAnswer bounds an answer in bytes. That of a cluster with a thousand members is smaller.
 
 var (
 	errNotFound          = errors.New("HTTP 404: this is the other port of the node, an earlier version, or weir proxy --nodes")
@@ -78,7 +78,7 @@ func (a *Access) send(address, path string, body []byte, roles ...string) ([]byt
 	if err := a.authorize(req, roles...); err != nil {
 		return nil, err
 	}
-	var connected atomic.Bool // until then, nothing is sent
+	var connected atomic.Bool // Until the request has a connection, the node cannot have received it.
 	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }}
 	answer, err := a.receive(client.Do(req.WithContext(httptrace.WithClientTrace(req.Context(), trace))))
 	if err == nil {
@@ -134,7 +134,7 @@ func (a *Access) client(node *url.URL) *http.Client {
 	}
 }
 
-// receive returns the body of an answer with status 200, or the problem that another one reports.
+// receive returns the body of an answer with status 200. For any other status, it returns the problem that the answer reports.
 func (a *Access) receive(resp *http.Response, err error) ([]byte, error) {
 	if err != nil {
 		return nil, err
@@ -177,13 +177,13 @@ type problem struct {
 	Field  string `json:"field"`
 	text   string
 
-	fromNode     bool // rather than from a proxy
-	hidesOutcome bool // the node or a proxy has failed, perhaps after the request was carried out
+	fromNode     bool // fromNode is true if a node has sent the problem, and not a proxy.
+	hidesOutcome bool // hidesOutcome is true if the node or a proxy has failed, perhaps after the request was carried out.
 }
 
 func (p *problem) Error() string { return p.text }
 
-// explain adds to an error of the HTTP client how to avoid it.
+// explain rewrites an error of the HTTP client, so that it says what to do.
 func (a *Access) explain(err error, node *url.URL) error {
 	var network net.Error
 	var unnamed x509.HostnameError

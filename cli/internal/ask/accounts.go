@@ -6,7 +6,7 @@ import (
 	"weir/limiter/customers"
 )
 
-// withAccount adds the account to the name of a caller, if a node has shown it.
+// withAccount adds the account to the label of a caller, unless it is empty because no node has shown it.
 func withAccount(caller, account string) string {
 	if account == "" {
 		return caller

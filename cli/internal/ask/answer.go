@@ -14,13 +14,13 @@ type AdminPort struct {
 	Access
 }
 
-// answer is what an endpoint answers.
+// answer is the decoded answer of an endpoint.
 type answer interface {
-	IsComplete() bool // false if another program has answered
+	IsComplete() bool // IsComplete returns false if a program other than a node has answered.
 }
 
-// ask sends a request to the admin port, with GET if it is nil, and decodes the answer. It also
-// returns the answer as a line of JSON.
+// ask sends a request to the admin port, and decodes the answer into found. It uses GET if the request is nil. It also returns
+// the answer as a line of JSON.
 func (p *AdminPort) ask(path string, request any, found answer) (line string, err error) {
 	return p.Access.ask(listener{p.Admin, "admin", []string{"admin"}}, path, request, found)
 }
@@ -47,7 +47,7 @@ func (p *AdminPort) show(stdout io.Writer, path string, request any, found repor
 type listener struct {
 	address string
 	name    string
-	roles   []string // of the tokens that it accepts
+	roles   []string // roles are those of the tokens that the listener accepts.
 }
 
 func (a *Access) ask(at listener, path string, request any, found answer) (line string, err error) {

@@ -86,13 +86,13 @@ func (b *Backup) download(to, stderr io.Writer) (backupFile, error) {
 		w.ID, w.End = head.ID, end
 		return err
 	})
-	if failed := out.Flush(); failed != nil { // it remembers the error that has ended the stream
+	if failed := out.Flush(); failed != nil { // Flush returns the error of an earlier write, which has ended the stream.
 		return w, fileError(b.File, failed)
 	}
 	return w, err
 }
 
-// replaceFile downloads a backup to a temporary file, and then gives that its name.
+// replaceFile downloads a backup to a temporary file, and then renames that to b.File. An incomplete backup replaces no file.
 func (b *Backup) replaceFile(stderr io.Writer) (backupFile, error) {
 	old, err := os.Stat(b.File)
 	exists := err == nil
@@ -115,7 +115,8 @@ func (b *Backup) replaceFile(stderr io.Writer) (backupFile, error) {
 	}
 	if exists && len(w.Incomplete) > 0 {
 		w.File += ".incomplete"
-		_, err = atomicfile.Replace(w.File, func(to *os.File) error { // beside a link, and so perhaps on another file system
+		// This copies, because b.File may be a link to another file system.
+		_, err = atomicfile.Replace(w.File, func(to *os.File) error {
 			_, err := io.Copy(to, io.NewSectionReader(f, 0, w.Size))
 			return err
 		})
@@ -129,7 +130,7 @@ func (b *Backup) replaceFile(stderr io.Writer) (backupFile, error) {
 	return w, nil
 }
 
-// commit gives the temporary file its name, but first sets the file of that name aside if it is still needed.
+// commit renames the temporary file to path. Before that, it keeps the old file there under another name if it is still needed.
 func (b *Backup) commit(f *os.File, path string, w *backupFile, stderr io.Writer) error {
 	warnings, err := b.keepIfLost(path, stderr)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -140,7 +141,7 @@ func (b *Backup) commit(f *os.File, path string, w *backupFile, stderr io.Writer
 	return err
 }
 
-// fileError names the operator's file in place of a temporary one.
+// fileError returns an error that names the operator's file in place of a temporary one.
 func fileError(name string, err error) error {
 	if access, ok := errors.AsType[*fs.PathError](err); ok {
 		err = access.Err

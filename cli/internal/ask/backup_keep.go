@@ -17,12 +17,13 @@ import (
 	"weir/internal/storage/backupfile"
 )
 
-// This file keeps a backup that has something which the cluster has lost. After the loss of all disks it is the only copy, and a
-// scheduled job would replace it. Numbers of counts cannot tell: rate limits expire, and the same customers fill a new cluster.
+// After the loss of all disks, the last backup is the only copy, and a scheduled job would replace it. So this file keeps an old
+// backup that has something which the cluster has lost. The number of counts cannot show a loss: rate limits expire, and the same
+// customers fill a new cluster.
 
 const (
 	maxKept    = 3
-	keptLayout = "2006-01-02T150405Z.kept" // follows the file's name and a dot
+	keptLayout = "2006-01-02T150405Z.kept" // keptLayout is the suffix of a kept file, after its name and a dot.
 )
 
 // keepIfLost renames the backup at path if a restore of it would change the cluster, or if that is unknown. It returns warnings.
@@ -48,7 +49,8 @@ func (b *Backup) keepIfLost(path string, stderr io.Writer) (warnings []string, e
 	return append(dropSmallest(earlier), fmt.Sprintf("the previous backup is kept, because %s", cause)), nil
 }
 
-// causeToKeep returns "" if the file is no intact backup, or the cluster has all of it that has not expired.
+// causeToKeep returns why an old backup must be kept. It returns "" if the file is not an intact backup, or if the cluster has
+// everything in it that has not expired.
 func (b *Backup) causeToKeep(file *io.SectionReader, stderr io.Writer) (string, error) {
 	_, end, err := backupfile.Verify(fromStart(file), nil)
 	if errors.Is(err, backupfile.ErrVersion) {
@@ -80,13 +82,14 @@ func (b *Backup) causeToKeep(file *io.SectionReader, stderr io.Writer) (string, 
 	return "it has what the cluster lacks (" + strings.Join(lost, ", ") + ")", nil
 }
 
-// isLoss reports whether the cluster has lost things of a kind. It drops parts of its history by itself, and leaves no marker.
+// isLoss reports whether the outcome of a dry run shows that the cluster has lost something. Missing parts of the history do not
+// count while others are present, because the cluster trims its history by itself, and leaves no marker.
 func isLoss(o backupfile.Outcome) bool {
 	isTrimmed := o.Kind == records.History.String() && o.Present > 0
 	return o.Merged > 0 && !isTrimmed
 }
 
-// keptName returns a name that no file has.
+// keptName returns an unused name for a kept backup, with the time at which it was written.
 func keptName(path string, written time.Time) string {
 	for ; ; written = written.Add(time.Second) {
 		name := path + "." + written.UTC().Format(keptLayout)
@@ -102,9 +105,9 @@ type keptFile struct {
 	size int64
 }
 
-// keptBeside returns those of a path, the oldest first.
+// keptBeside returns the kept backups of a path, the oldest first.
 func keptBeside(path string) (kept []keptFile) {
-	entries, _ := os.ReadDir(filepath.Dir(path)) // in a directory that cannot be listed, none is removed
+	entries, _ := os.ReadDir(filepath.Dir(path)) // If the directory cannot be listed, no file is removed.
 	for _, entry := range entries {
 		suffix, hasName := strings.CutPrefix(entry.Name(), filepath.Base(path)+".")
 		if _, err := time.Parse(keptLayout, suffix); !hasName || err != nil {
@@ -117,8 +120,8 @@ func keptBeside(path string) (kept []keptFile) {
 	return kept
 }
 
-// dropSmallest makes room for another kept file. It does not go by age, or a cluster that keeps losing its little state would push the
-// good backup out.
+// dropSmallest removes the smallest kept files, until one more fits within maxKept. It does not go by age, because a cluster that
+// keeps losing its little state would then push the good backup out.
 func dropSmallest(kept []keptFile) (warnings []string) {
 	slices.SortStableFunc(kept, func(a, b keptFile) int { return cmp.Compare(a.size, b.size) })
 	for _, file := range kept[:max(len(kept)+1-maxKept, 0)] {
@@ -131,7 +134,7 @@ func dropSmallest(kept []keptFile) (warnings []string) {
 	return warnings
 }
 
-// remindOfKept names the kept backups. Every run does so, because the output of the one that kept them may be gone.
+// remindOfKept returns a warning for each kept backup. Every run warns, because the output of the run that kept them may be gone.
 func remindOfKept(path string) (warnings []string) {
 	for _, file := range keptBeside(path) {
 		warnings = append(warnings, file.path+" is from before a loss; restore it if you have not, and then remove it")

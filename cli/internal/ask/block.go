@@ -153,10 +153,10 @@ func (u *Unblock) Run(stdout io.Writer) error {
 	return u.print(stdout, u.subject(&u.Caller)+u.describe(was, new(search))+u.exception()+warningsOf(found.Written), lines)
 }
 
-// describe continues the name of the caller. It also names the blocks that are left, and those of block_for, which only a
-// reset lifts.
+// describe returns the rest of the sentence that begins with the caller's label. It also names the blocks that are left, and the
+// penalties of block_for, which only a reset lifts.
 func (u *Unblock) describe(wasBlocked bool, s *search) string {
-	if u.JSON { // the text is not printed, so save the call
+	if u.JSON { // The text is not printed, so the call is not needed.
 		return ""
 	}
 	text := " was not blocked"
@@ -183,7 +183,8 @@ func (u *Unblock) describe(wasBlocked bool, s *search) string {
 	return text + "\n"
 }
 
-// describeLeft continues the first line if other blocks of the account still refuse the caller, or some of its tokens.
+// describeLeft returns the rest of the first line if other blocks of the account still refuse the caller, or some of its tokens.
+// Otherwise it returns "".
 func (u *Unblock) describeLeft(found *reasons) string {
 	lift := func(flag, value string) string {
 		command := u.withFlags(commandText("weir unblock").with("account", u.Account).with(flag, value))

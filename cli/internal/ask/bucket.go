@@ -17,12 +17,12 @@ type bucket struct {
 	Remaining  int64   `json:"remaining"`
 	RetryAfter float64 `json:"retry_after"`
 	ResetAfter float64 `json:"reset_after"`
-	Used       *int64  `json:"used"` // of a period, or slots
+	Used       *int64  `json:"used"` // Used is nil except for a period or slots.
 	Debt       int64   `json:"debt"`
 	Never      bool    `json:"never"`
 	Unlimited  bool    `json:"unlimited"`
-	Assumed    bool    `json:"assumed"`  // a period that is not reported
-	Enforced   *bool   `json:"enforced"` // true if absent
+	Assumed    bool    `json:"assumed"`  // Assumed is true for a period that is not reported.
+	Enforced   *bool   `json:"enforced"` // Enforced is nil for an enforced bucket.
 }
 
 func (b *bucket) isEnforced() bool { return b.Enforced == nil || *b.Enforced }
@@ -55,8 +55,8 @@ func (b *bucket) note(now time.Time) string {
 	return ""
 }
 
-// describeBuckets returns a table of the buckets and their notes, each after an empty line.
-// After a charge, refund or reset, the table shows whether they would admit one unit.
+// describeBuckets returns a table of the buckets and their notes, each after an empty line. changed is true after a charge,
+// refund or reset. The table then shows whether the buckets would admit one unit.
 func describeBuckets(buckets []bucket, changed bool) string {
 	if len(buckets) == 0 {
 		return ""

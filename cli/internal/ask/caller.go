@@ -15,7 +15,7 @@ type Caller struct {
 	Hash    string `name:"caller" help:"Hash of a caller, from weir top." env:"-" placeholder:"HASH" group:"Caller:"`
 }
 
-// validate reports whether exactly one flag is given.
+// validate returns an error unless exactly one flag is given.
 func (c *Caller) validate() error {
 	given := 0
 	for _, value := range []string{c.Account, c.IP, c.Hash} {
@@ -82,7 +82,7 @@ func (c *Credential) subject(caller *Caller) string {
 	return caller.label()
 }
 
-// exception names similar callers that the command does not change.
+// exception returns a line about similar callers that the command does not change, or "".
 func (c *Caller) exception() string {
 	if c.IP != "" {
 		return "This does not cover requests from there with an account\n"

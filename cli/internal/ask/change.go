@@ -17,7 +17,7 @@ func (b *bucket) used() int64 {
 	return b.Limit - b.Remaining + b.Debt
 }
 
-// isPenalizedWhileEmpty reports whether only a penalty can be why the bucket refuses.
+// isPenalizedWhileEmpty reports whether a bucket refuses although it is empty, which only a penalty explains.
 func isPenalizedWhileEmpty(b bucket) bool {
 	isEmpty := b.Limit > 0 && b.used() == 0
 	return isEmpty && !b.Allowed && !b.Never
@@ -45,15 +45,15 @@ func (d *Decide) peekBuckets() []bucket {
 
 func (d *Decide) isCorrection() bool { return d.Action == "charge" || d.Action == "refund" }
 
-// suggestQuota follows a charge or refund whose cost no bucket has counted. A quota that counts requests accepts that
-// cost if the request names no other bucket. suggestQuota returns the sentence that says so, or "" if there is no quota.
+// suggestQuota returns a hint for a charge or refund whose cost no bucket has counted. A quota that counts requests would accept
+// that cost if the request named no other bucket. The hint says so, and is "" if the request has no quota.
 func (d *Decide) suggestQuota() string {
 	if !d.isCorrection() || d.Cost == nil || d.ReservedAt != "" || len(d.Bucket) == 1 {
 		return ""
 	}
 	var flags []string
 	for _, b := range d.peekBuckets() {
-		if b.Used != nil { // no window. The answer does not tell a quota from a concurrency limit
+		if b.Used != nil { // The bucket is not a window. The answer does not distinguish a quota from a concurrency limit.
 			flags = append(flags, "--bucket "+printable(b.Bucket))
 		}
 	}
@@ -64,8 +64,8 @@ func (d *Decide) suggestQuota() string {
 		d.Action, english.Number(*d.Cost), strings.Join(flags, " or "))
 }
 
-// describeErased returns the units that the changed buckets had before, as in "4,500 in monthly". known is false if
-// that of a bucket is missing, or hidden by a ban.
+// describeErased returns the units that the changed buckets had before, as in "4,500 in monthly". known is false if the earlier
+// count of a bucket is missing, or hidden by a ban.
 func describeErased(before, changed []bucket) (text string, known bool) {
 	var counts []string
 	for _, b := range changed {
@@ -110,8 +110,8 @@ func (d *Decide) describeUnits() string {
 	return enumerate(units)
 }
 
-// describeRefund returns the refunded units and the rest. A count stops at 0, so a refund that leaves nothing may have
-// been smaller than the flags say.
+// describeRefund describes the refunded units, and the use that remains. A count stops at 0, so a refund that leaves nothing may
+// have been smaller than the flags say.
 func (d *Decide) describeRefund(changed, before []bucket) string {
 	if slices.ContainsFunc(changed, func(b bucket) bool { return b.used() > 0 }) {
 		return d.describeUnits() + describeUse(changed)

@@ -8,7 +8,7 @@ import (
 	"weir/httpfront/adminapi"
 )
 
-// Purge drops the counters that a flood of invented keys has left.
+// Purge drops the counts that a flood of invented keys has left.
 type Purge struct {
 	UpTo   int64 `name:"up-to" placeholder:"N" help:"Also drop older counts of at most this many units."`
 	DryRun bool  `name:"dry-run" help:"Only count them."`
@@ -35,7 +35,7 @@ Exit status: 0, or 1 if a member did not answer, or 2 after an error.
 It drops the counts of periods that began while a node was filling up, and have counted no more than their first request. In a period of less than a day, that request must have cost one unit; --up-to drops larger counts. It then removes the names of reported customers that have neither usage nor an override, or says why it removes none.`
 }
 
-// Run drops the counters on all nodes. It returns an error unless all have answered.
+// Run drops the counts on all nodes. It returns an error unless all have answered.
 func (p *Purge) Run(stdout io.Writer) error {
 	p.Timeout = max(p.Timeout, usageTimeout)
 	var found purged
@@ -111,7 +111,7 @@ func (unreachedError) Error() string {
 	return "some members did not answer; repeat the command when they do"
 }
 
-// IsPrinted says that the command's output has this result already.
+// IsPrinted makes the command exit with status 1, without printing the error. Its output already says so.
 func (unreachedError) IsPrinted() {}
 
 func errIfUnreached(unreached int) error {

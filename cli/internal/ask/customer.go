@@ -16,7 +16,7 @@ type Author struct {
 	By string `help:"Your name, unless the token has one; your login name if not given." env:"-" placeholder:"NAME"`
 }
 
-// sign adds the author to the query of a target.
+// sign returns the path with the query, which may be nil, and adds the author to that.
 func (a *Author) sign(path string, query url.Values) string {
 	if query == nil {
 		query = make(url.Values)
@@ -88,7 +88,8 @@ func queryOf(s override.Subject) url.Values {
 	return url.Values{}
 }
 
-// warningsOf is empty if the change is on two disks, and all members know it.
+// warningsOf returns the warnings about how a change is stored. It returns "" if the change is on two disks, and all members know
+// it.
 func warningsOf(w adminapi.Written) string {
 	text := map[string]string{
 		"memory":   "This change is in memory only, and is lost when all nodes stop. Run nodes with --snapshot on a working disk\n",

@@ -15,7 +15,7 @@ import (
 // decision is the answer of POST /v1/decide.
 type decision struct {
 	Allowed  *bool          `json:"allowed"`
-	Reason   limiter.Reason `json:"reason"` // of a refusal
+	Reason   limiter.Reason `json:"reason"` // Reason is set for a refusal.
 	Status   int            `json:"status"`
 	Headers  jsontext.Value `json:"headers"`
 	Body     jsontext.Value `json:"body"`
@@ -107,7 +107,7 @@ func (d *decision) describeRoute() string {
 
 // describeRefusal returns the cause of a refusal.
 func (d *decision) describeRefusal() string {
-	refused := -1 // with the longest wait, which decides when the request is allowed
+	refused := -1 // refused is the index of the bucket with the longest wait, which decides when the request is allowed.
 	for i, b := range d.Buckets {
 		if !b.Allowed && b.isEnforced() && (refused < 0 || b.Never || b.RetryAfter > d.Buckets[refused].RetryAfter && !d.Buckets[refused].Never) {
 			refused = i
@@ -116,7 +116,7 @@ func (d *decision) describeRefusal() string {
 	switch {
 	case d.Reason == "blocked":
 		return "refused " + cause(d.Reason, "") + "; weir why shows whose, why and until when"
-	case refused >= 0 && d.Reason == "concurrency": // nobody knows when a slot is released
+	case refused >= 0 && d.Reason == "concurrency": // The time at which a slot is released is unknown.
 		return "refused " + cause(d.Reason, d.Buckets[refused].Bucket)
 	case refused >= 0:
 		by := d.Buckets[refused]

@@ -16,10 +16,10 @@ import (
 	"weir/policy"
 )
 
-// previewTimeout lets a node that runs out of time say what it has found.
+// previewTimeout is longer than the node's own limit, so that a node that runs out of time can still send what it has found.
 const previewTimeout = usageTimeout + 10*time.Second
 
-// changeOverrides is askOverrides for a change whose answer has its effect.
+// changeOverrides is like askOverrides, but asks the node to add the effect of the change to its answer.
 func (p *AdminPort) changeOverrides(target string, request any, found answer) (line string, err error) {
 	return p.askOverrides(target+"&"+url.Values{"effect": {"true"}}.Encode(), request, found)
 }
@@ -85,8 +85,8 @@ func headline(e *preview.Effect) string {
 	return fmt.Sprintf("%s would be locked out, and %s would be freed", lockedOut, number(e.Freed))
 }
 
-// describeChanges returns a table of limits. The key parts that the operator has given stay out of it; if there are
-// none, it has a column of customers.
+// describeChanges returns a table of limits. given has the key parts that the operator has named, which the table leaves out. If
+// it is nil, the table has a column of customers.
 func describeChanges(changes []preview.Change, given map[string]string) string {
 	t := &table{numbers: []bool{false, false, true, true, true, false}}
 	t.add("CUSTOMER", "BUCKET", "USED", "BEFORE", "AFTER", "EFFECT")
@@ -124,7 +124,7 @@ func describeChanges(changes []preview.Change, given map[string]string) string {
 	return b.String()
 }
 
-// labelOf returns the bucket of a change with the parts of its key that the operator has not given.
+// labelOf returns the bucket of a change, with the parts of its key that the operator has not given.
 func labelOf(c *preview.Change, given map[string]string) string {
 	rest := maps.Clone(c.Key)
 	maps.DeleteFunc(rest, func(part, _ string) bool { return given[part] != "" })
@@ -178,8 +178,8 @@ func describeCaveats(e *preview.Effect) string {
 	return b.String()
 }
 
-// describeCustomerEffect describes what a change has done to one customer, in a paragraph after an empty line. It
-// returns "" if the answer does not tell.
+// describeCustomerEffect describes what a change has done to one customer, in a paragraph after an empty line. It returns "" if
+// the answer has no such effect.
 func describeCustomerEffect(e *preview.Effect, s override.Subject, overrides []override.JSON) string {
 	if e == nil || e.Customer == nil {
 		return ""
@@ -235,7 +235,7 @@ func describeRefusing(c *preview.Change, given map[string]string, overrides []ov
 	return text
 }
 
-// describeRefusalEnd names the end of the period, or an earlier one of an override that sets its limit or plan.
+// describeRefusalEnd says when a refusal ends: with the period, or perhaps earlier, with an override that sets its limit or plan.
 func describeRefusalEnd(c *preview.Change, overrides []override.JSON) string {
 	first := c.Ends
 	for _, j := range overrides {

@@ -12,8 +12,8 @@ import (
 // files holds the content of the files that the flags of [Access] name.
 type files struct {
 	tokens      credentials.Tokens
-	roots       *x509.CertPool // nil for those of this machine
-	certificate []byte         // of --tls-cert, in DER
+	roots       *x509.CertPool // roots is nil for the CAs of this machine.
+	certificate []byte         // certificate is the certificate of --tls-cert in DER, or nil.
 }
 
 // load reads the files, unless it has done so before: a pipe can be read only once. Copies of a loaded Access share them.

@@ -10,7 +10,7 @@ import (
 	"weir/internal/apikey"
 )
 
-// maxKeyBytes is more than the head of a request can have.
+// maxKeyBytes bounds the input of --key-stdin. No key in the head of a request can be longer.
 const maxKeyBytes = 64 << 10
 
 // readKey returns the param that weir proxy sends for the API key on standard input. Only this hash leaves the command.
@@ -26,7 +26,7 @@ func readKey() (Param, error) {
 	return Param{apikey.Param, hash}, nil
 }
 
-// readPasted reads one line from a terminal, and all of anything else.
+// readPasted reads one line if f is a terminal, and otherwise all of f.
 func readPasted(f *os.File) (string, error) {
 	in := bufio.NewReader(io.LimitReader(f, maxKeyBytes+1))
 	if info, err := f.Stat(); err == nil && info.Mode()&os.ModeCharDevice != 0 {

@@ -117,8 +117,8 @@ func (o *OverrideSet) Run(stdout io.Writer) error {
 	return o.print(stdout, text, line)
 }
 
-// requireEndOfExtras refuses an extra in a period unless the operator has said when it ends, because it returns in each period.
-// A dry run tells which buckets have periods, since the role overrides may not read the policy.
+// requireEndOfExtras refuses an extra in a period unless the operator has said when it ends, because it is granted again in each
+// period. It finds the buckets with periods by a dry run, since the role overrides may not read the policy.
 func (o *OverrideSet) requireEndOfExtras(request *override.JSON, stored []override.JSON) error {
 	if len(request.Extra) == 0 || o.For != "" || o.Until != "" {
 		return nil
@@ -128,7 +128,7 @@ func (o *OverrideSet) requireEndOfExtras(request *override.JSON, stored []overri
 	for _, j := range stored {
 		for bucket, amount := range request.Extra {
 			if j.Name == o.Name && j.Extra[bucket] == amount {
-				trial.Extra[bucket]++ // a dry run names only the buckets whose limit changes
+				trial.Extra[bucket]++ // A dry run names only the buckets whose limit changes.
 			}
 		}
 	}
@@ -221,7 +221,7 @@ func parseAmounts(pairs []string) (amounts map[string]int64, err error) {
 	return amounts, nil
 }
 
-// zoneOf returns the zone for an end without an offset. If the name is unknown, the node says so.
+// zoneOf returns the zone for an end without an offset. It returns UTC for an unknown name, which the node then rejects.
 func zoneOf(name string) *time.Location {
 	if zone, err := time.LoadLocation(name); err == nil {
 		return zone

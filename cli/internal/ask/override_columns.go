@@ -15,7 +15,7 @@ type columnNames struct {
 	IgnoreOtherColumns bool     `help:"Skip every column that --column does not name." env:"-"`
 }
 
-// repeated has the values of a flag, each after a NUL. Unlike a slice, it leaves the command comparable.
+// repeated has the values of a repeated flag, each after a NUL. Unlike a slice, it leaves the command comparable.
 type repeated struct{ text string }
 
 // UnmarshalText adds a value.
@@ -29,7 +29,7 @@ func (r repeated) values() []string { return strings.Split(r.text, "\x00")[1:] }
 // ignored is the column of cells that an import skips.
 var ignored column
 
-// cutColumn splits a value of --column. The name in the file may have an equals sign.
+// cutColumn splits a value of --column at its last equals sign, because the name in the file may contain one.
 func cutColumn(flag string) (name string, c column, ok bool) {
 	at := strings.LastIndexByte(flag, '=')
 	if at < 1 {
@@ -67,7 +67,7 @@ func hasName(names []string, name string) bool {
 	return slices.ContainsFunc(names, func(other string) bool { return strings.EqualFold(strings.TrimSpace(other), name) })
 }
 
-// isHeader reports whether a line has two or more names, one of which is that of a subject.
+// isHeader reports whether a line has two or more names, one of which stands for the customer's column.
 func (n *columnNames) isHeader(names []string) bool {
 	named, hasSubject := 0, false
 	for _, name := range names {
@@ -81,7 +81,8 @@ func (n *columnNames) isHeader(names []string) bool {
 	return named >= 2 && hasSubject
 }
 
-// columnsOf returns the column of each name in a header. A flag that names none is an error, or its cells would go unread.
+// columnsOf returns the column for each name in a header. A --column whose name is not in the header is an error, because the
+// cells that the operator means would go unread.
 func (n *columnNames) columnsOf(header []string) (columns []column, _ error) {
 	for _, flag := range n.Column.values() {
 		if name, _, _ := cutColumn(flag); !hasName(header, name) {

@@ -19,12 +19,12 @@ import (
 // column is a column of a CSV file of overrides. Its name is that of a field of the API.
 type column struct {
 	field string
-	key   string // of params, limits or extra
+	key   string // key follows the dot in the columns of params, limits and extra.
 }
 
 func (c column) String() string { return strings.TrimSuffix(c.field+"."+c.key, ".") }
 
-// The fields that have one column each. An import ignores the last three, which a node sets itself.
+// plainFields are the fields that have one column each. An import ignores the last three, which a node sets itself.
 var plainFields = []string{"account", "name", "flags", "billing_day", "zone", "blocked", "until", "for", "reason", "by", "at", "inert"}
 
 // noFlags is the cell for an empty list of flags. An empty cell leaves flags to the request.
@@ -43,11 +43,11 @@ func parseColumn(name string) (c column, ok bool) {
 
 func (c column) isSubject() bool { return c.field == "account" || c.field == "params" }
 
-// export writes overrides as CSV, with a column for each param and bucket that they have. Only the last page completes
-// the header, so the rows wait compressed. An export that fails therefore writes nothing that could pass for whole.
+// export writes overrides as CSV, with a column for each param and bucket that they have. The header is known only after the last
+// page, so the rows wait in memory, compressed. An export that fails therefore writes nothing that could pass for a whole file.
 type export struct {
 	forSpreadsheet bool
-	columns        []column // in the order in which they were found; earlier rows lack the later ones
+	columns        []column // columns are in the order in which they were found. Earlier rows in spool lack the later columns.
 	spool          bytes.Buffer
 	deflate        *flate.Writer
 }
@@ -88,14 +88,14 @@ func (e *export) add(page []override.JSON) {
 	var row []string
 	for i := range page {
 		e.useColumnsOf(&page[i])
-		if e.forSpreadsheet { // scripts get the bare name
+		if e.forSpreadsheet { // Scripts get the author's bare name.
 			page[i].By = history.Author(page[i].By, page[i].Verified)
 		}
 		row = row[:0]
 		for _, c := range e.columns {
 			row = append(row, c.cell(&page[i], guard))
 		}
-		_ = rows.Write(row) // to memory
+		_ = rows.Write(row) // A write to memory cannot fail.
 	}
 	rows.Flush()
 }
@@ -109,19 +109,19 @@ func (e *export) header() []column {
 	})
 }
 
-// writeTo ends the export.
+// writeTo writes the header and all rows. It ends the export.
 func (e *export) writeTo(w io.Writer) error {
 	if _, err := cellWriter(w, e.forSpreadsheet); err != nil {
 		return err
 	}
 	header := e.header()
 	row := make([]string, len(header))
-	positions := make([]int, len(header)) // of e.columns in the header
+	positions := make([]int, len(header)) // positions has the index in the header of each of e.columns.
 	for i, c := range header {
 		row[i] = c.String()
 		positions[slices.Index(e.columns, c)] = i
 	}
-	_ = e.deflate.Close() // to memory
+	_ = e.deflate.Close() // A write to memory cannot fail.
 	rows, out := csv.NewReader(flate.NewReader(&e.spool)), csv.NewWriter(w)
 	rows.FieldsPerRecord, rows.ReuseRecord = -1, true
 	for out.Write(row) == nil {
@@ -190,7 +190,8 @@ func (c column) cell(j *override.JSON, guard func(string) string) string {
 	return ""
 }
 
-// escape writes the characters that printable escapes as \u000a, so that a row is one line. unescape undoes that.
+// escape replaces control characters with escapes such as \u000a, as printable does, so that a row is one line. It also protects
+// text that looks like such an escape, so that unescape restores the original.
 func escape(text string) string {
 	if !strings.Contains(text, `\u`) {
 		return printable(text)
@@ -199,7 +200,7 @@ func escape(text string) string {
 		if unescape(found) == found {
 			return found
 		}
-		return `\u005c` + found[1:] // it only looks like an escape
+		return `\u005c` + found[1:] // The text only looks like an escape.
 	}))
 }
 
@@ -218,7 +219,7 @@ func unescape(text string) string {
 	})
 }
 
-// cellWriter begins a CSV file, and returns the function that makes its cells of text.
+// cellWriter begins a CSV file, and returns the function that guards its text cells against a spreadsheet.
 func cellWriter(w io.Writer, forSpreadsheet bool) (func(string) string, error) {
 	if !forSpreadsheet {
 		return sheet.Text, nil

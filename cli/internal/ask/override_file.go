@@ -52,7 +52,7 @@ func ReadOverrides(path string, p *policy.Policy, narrow func(*override.Override
 	return index, warnings, nil
 }
 
-// override returns the row's override. That of a lower row is the later one.
+// override returns the row's override. Its time is made from the line number, so that a row further down counts as later.
 func (r importRow) override() (o override.Override, err error) {
 	var j override.JSON
 	if err := json.Unmarshal(r.body, &j); err != nil {

@@ -20,14 +20,15 @@ import (
 
 const (
 	maxImportBytes = 256 << 20
-	maxListBytes   = 3 << 20 // after which a list ends, so that it fits the body of a request
+	maxListBytes   = 3 << 20 // maxListBytes is the size after which a list ends, so that it fits the body of a request.
 
-	// A busy node works slowly on a long list, so that its decisions go first.
+	// A list of more than longList rows gets at least longListTimeout. A busy node works slowly on it, so that its decisions go
+	// first.
 	longList        = 1000
 	longListTimeout = 30 * time.Second
 
-	maxLookUps = 1000 // of single customers; for more, an import reads the list of all
-	maxUnended = 20   // overrides that the warnings name
+	maxLookUps = 1000 // maxLookUps bounds the look-ups of single customers. For more, an import lists all overrides.
+	maxUnended = 20   // maxUnended bounds the overrides that the warnings name.
 )
 
 // OverrideImport sets the overrides of a CSV file.
@@ -100,21 +101,21 @@ func (o *OverrideImport) Run(stdout io.Writer) error {
 // importSummary is what an import prints as JSON.
 type importSummary struct {
 	adminapi.OverridesSet
-	Storage  string   `json:"storage"` // also after a dry run
+	Storage  string   `json:"storage"` // Storage is present even after a dry run.
 	Ended    int      `json:"ended,omitzero"`
 	Warnings []string `json:"warnings,omitzero"`
 }
 
-// warnOfUnended names the stored overrides that go on, although the file says that they have ended.
+// warnOfUnended adds a warning for each stored override that still applies, although the file says that it has ended.
 func (o *OverrideImport) warnOfUnended(file *importFile) {
-	lines := make(map[string]int) // by key
+	lines := make(map[string]int) // lines has the line of each ended row, by its override's key.
 	var subjects []override.Subject
 	for _, r := range file.ended {
 		lines[override.Key(r.subject, r.name)] = r.line
 		subjects = append(subjects, r.subject)
 	}
 	if len(subjects) > maxLookUps {
-		subjects = []override.Subject{{}} // all
+		subjects = []override.Subject{{}} // The zero subject lists all overrides.
 	}
 	unended := 0
 	warn := func(page *overridePage, _ string) error {
@@ -145,7 +146,7 @@ func (o *OverrideImport) warnOfUnended(file *importFile) {
 
 func describeUnended(s override.Subject, name string, line int) string {
 	remove := commandText("weir override remove")
-	for flag, values := range queryOf(s) { // there is one
+	for flag, values := range queryOf(s) { // The query has exactly one entry.
 		remove = remove.with(flag, values...)
 	}
 	remove = remove.with("name", name)
@@ -202,7 +203,8 @@ func sizeOf(rows []importRow) (size int) {
 	return size
 }
 
-// sendList sends a list until the node accepts it, and returns the rows that are left. The file notes the others.
+// sendList sends a list to the node. While the node refuses a row, it notes that row in file, and sends the list again without
+// it. It returns the remaining rows.
 func (o *OverrideImport) sendList(
 	file *importFile, list []importRow, query url.Values,
 ) (_ []importRow, found adminapi.OverridesSet, _ error) {
@@ -239,7 +241,7 @@ func (o *OverrideImport) sendLists(file *importFile, lists [][]importRow, query 
 		lists[i] = list
 		sum.Added, sum.Changed, sum.Unchanged = sum.Added+found.Added, sum.Changed+found.Changed, sum.Unchanged+found.Unchanged
 		sum.Capacity, sum.DryRun, sum.Unreached = cmp.Or(sum.Capacity, found.Capacity), found.DryRun, max(sum.Unreached, found.Unreached)
-		if sum.Storage != "memory" && (sum.Storage == "" || found.Storage != "durable") { // the least safe
+		if sum.Storage != "memory" && (sum.Storage == "" || found.Storage != "durable") { // The sum keeps the least safe storage.
 			sum.Storage = found.Storage
 		}
 		if found.Effect != nil {
@@ -249,7 +251,7 @@ func (o *OverrideImport) sendLists(file *importFile, lists [][]importRow, query 
 	return sum, nil
 }
 
-// addEffect adds the effect of one list, whose rows it gives their lines.
+// addEffect adds the effect of one list to the sum. It first gives the effect's rows their lines in the file.
 func addEffect(s *adminapi.OverridesSet, e *preview.Effect, list []importRow) {
 	for i := range e.Rows {
 		if row := &e.Rows[i]; row.Index >= 0 && row.Index < len(list) {

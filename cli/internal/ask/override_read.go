@@ -20,14 +20,14 @@ type overrideReader struct {
 	*sheet.Reader
 	columns []column
 	zones   map[string]*time.Location
-	order   func() sheet.Order // that all dates of the file show
+	order   func() sheet.Order // order returns the order of day and month that the file's dates show.
 
 	longIDs     int
-	rounded     findings // see [sheet.Cell.Rounded]
+	rounded     findings // rounded counts the long IDs that look as if a spreadsheet had rounded them.
 	retyped     findings
-	durations   findings // in the column for
-	lastTotal   findings // the subject of the latest row, if it may be the label of sums
-	lastSummary findings // the same, if it only resembles one
+	durations   findings // durations counts the cells in the column "for".
+	lastTotal   findings // lastTotal has the customer of the latest row, if that may be the label of a row of sums.
+	lastSummary findings // lastSummary is like lastTotal, for a cell that only resembles such a label.
 }
 
 // findings count cells of one kind, and remember the first.
@@ -58,7 +58,7 @@ func newOverrideReader(data []byte, names *columnNames) (*overrideReader, error)
 	return r, nil
 }
 
-// orderOfDates reads the file again, for the orders that the dates in one column show.
+// orderOfDates reads the file again, and returns the orders of day and month that the dates in one column show.
 func orderOfDates(data []byte, names *columnNames, at int) (shown sheet.Order) {
 	rows, _ := sheet.NewReader(data, names.isHeader) // it has succeeded before
 	for {
@@ -71,8 +71,8 @@ func orderOfDates(data []byte, names *columnNames, at int) (shown sheet.Order) {
 	}
 }
 
-// next returns the next override and its line, or io.EOF. After another error it goes on with the next row. It leaves
-// most checks to the node.
+// next returns the next override and its line, or io.EOF. After any other error, the next call goes on with the next row. It
+// leaves most of the validation to the node.
 func (r *overrideReader) next() (j override.JSON, line int, err error) {
 	row, line, err := r.Next()
 	if err != nil {
@@ -92,7 +92,7 @@ func (r *overrideReader) next() (j override.JSON, line int, err error) {
 			return j, line, fmt.Errorf("line %d: %s: %w", line, c, err)
 		}
 	}
-	if isExported { // a row of sums has no time
+	if isExported { // An exported row has a time in the column "at", which a row of sums lacks.
 		r.forgetLastRow()
 	}
 	if _, ok := j.Subject(); !ok {
@@ -104,13 +104,13 @@ func (r *overrideReader) next() (j override.JSON, line int, err error) {
 	return j, line, nil
 }
 
-// forgetLastRow forgets that the latest row may be one of sums.
+// forgetLastRow clears the suspicion that the latest row is a row of sums.
 func (r *overrideReader) forgetLastRow() {
 	r.lastTotal = findings{}
 	r.lastSummary = findings{}
 }
 
-// identifies reports whether the column tells overrides apart.
+// identifies reports whether the column is part of an override's identity.
 func (c column) identifies() bool { return c.isSubject() || c.field == "name" }
 
 // review notes what a spreadsheet may have done to a cell.
@@ -138,7 +138,7 @@ func (r *overrideReader) review(c column, cell sheet.Cell, line int) {
 	}
 }
 
-// readUntil reads the end after all columns, because it depends on the zone.
+// readUntil parses the override's end. It runs after all columns are read, because the end depends on the zone.
 func (r *overrideReader) readUntil(j *override.JSON) error {
 	if j.Until == "" {
 		return nil

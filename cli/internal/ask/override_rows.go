@@ -26,7 +26,7 @@ type importRow struct {
 	subject override.Subject
 	name    string
 	line    int
-	until   time.Time // zero without one
+	until   time.Time // until is zero if the row has no end time.
 	body    jsontext.Value
 }
 
@@ -34,13 +34,13 @@ type importRow struct {
 type importFile struct {
 	rows     []importRow
 	bad      []badRow
-	ended    []importRow // that are left out, because their end has passed
-	warnings []string    // that the file may not mean what it says
+	ended    []importRow // ended has the rows that are left out, because their end has passed.
+	warnings []string    // warnings say that the file may not mean what it says.
 }
 
 type badRow struct {
 	line int
-	text string // begins with the line
+	text string // text begins with the line number.
 }
 
 // readOverrideFile reads the rows of a file. Its error is about the whole file.
@@ -53,7 +53,7 @@ func readOverrideFile(path string, names *columnNames) (*importFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	f, lines := new(importFile), make(map[string]int) // by key
+	f, lines := new(importFile), make(map[string]int) // lines has the line of each override, by its key.
 	for !f.hasEnoughBad() {
 		j, line, err := r.next()
 		if err == io.EOF {
@@ -110,7 +110,7 @@ func (f *importFile) err(path string) error {
 	return rowErrors(strings.Join(lines, "\n"))
 }
 
-// rowErrors is an error whose lines each stand for themselves.
+// rowErrors holds several errors, one on each line.
 type rowErrors string
 
 func (e rowErrors) Error() string { return string(e) }
@@ -118,11 +118,12 @@ func (e rowErrors) Error() string { return string(e) }
 // Lines returns the errors, for a command that prints one in each line.
 func (e rowErrors) Lines() []string { return strings.Split(string(e), "\n") }
 
-// pastEnd matches the detail by which a node refuses an end that has passed. Its clock is the one that counts.
+// pastEnd matches the detail with which a node refuses an end that has passed. The node's clock decides, so the pattern captures
+// its time.
 var pastEnd = regexp.MustCompile(`^(\S+) is in the past; it is (\S+) now$`)
 
-// withoutRefused returns the list without the row that a node's error is about. If that row has ended, it leaves out all
-// that have. Otherwise the row is bad. ok is false if the error is about no row.
+// withoutRefused returns the list without the row that a node's error is about. If that row has ended, it moves all ended rows to
+// f.ended. Otherwise it adds the row to f.bad. ok is false if the error is not about a row.
 func (f *importFile) withoutRefused(list []importRow, err error) (rest []importRow, ok bool) {
 	p, ok := errors.AsType[*problem](err)
 	if !ok {
@@ -135,7 +136,7 @@ func (f *importFile) withoutRefused(list []importRow, err error) (rest []importR
 	}
 	refused := list[i]
 	if m := pastEnd.FindStringSubmatch(p.Detail); m != nil && field == ".until" {
-		now, _ := time.Parse(time.RFC3339, m[2]) // if it fails, this row is left out alone
+		now, _ := time.Parse(time.RFC3339, m[2]) // If this fails, only the refused row is left out.
 		for _, r := range list {
 			hasEnded := !r.until.IsZero() && !r.until.After(now)
 			if hasEnded || r.line == refused.line {

@@ -22,7 +22,7 @@ func proxyOf(node *url.URL) string {
 	return fmt.Sprintf("the proxy %s of %s_PROXY", printable(proxy.Host), strings.ToUpper(node.Scheme))
 }
 
-// WarnTo sets the writer for warnings about the connection, and those of a list of overrides. Without one, there are none.
+// WarnTo sets the writer for warnings about the connection, and about a list of overrides. Without a writer, they are dropped.
 func (a *Access) WarnTo(stderr io.Writer) { a.warnings = stderr }
 
 // warnOfProxy warns, once, if a proxy can read the token.

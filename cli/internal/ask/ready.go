@@ -28,7 +28,7 @@ Exit status: 0 if the node is ready, else 2.`
 
 // Run returns an error with the reason if the node is not ready.
 func (r *Ready) Run() error {
-	r.TokenFile = "" // everyone may ask
+	r.TokenFile = "" // /readyz needs no token.
 	_, err := r.send(cmp.Or(r.Admin, r.HTTP), "/readyz", nil)
 	return suggestProxy(err, r.HTTP, r.Admin)
 }

@@ -19,7 +19,7 @@ func suggestProxy(err error, api, admin string) error {
 	return err
 }
 
-// suggestFlag adds the flag for a field that the node misses in a request.
+// suggestFlag adds to an error the flag that supplies the field which the node has found missing.
 func (d *Decide) suggestFlag(err error) error {
 	p, ok := errors.AsType[*problem](err)
 	if !ok {

@@ -87,7 +87,7 @@ func verifyBackup(from io.Reader) error {
 	return nil
 }
 
-// upload sends the whole file.
+// upload sends the whole file to the node, and returns its report. doing begins each line of progress.
 func (r *Restore) upload(file *io.SectionReader, doing string, query url.Values, stderr io.Writer) (report backupfile.Report, err error) {
 	var sent int64
 	shown := progress{to: stderr}
@@ -108,8 +108,8 @@ func (r *Restore) upload(file *io.SectionReader, doing string, query url.Values,
 
 func fromStart(file *io.SectionReader) io.Reader { return io.NewSectionReader(file, 0, file.Size()) }
 
-// openTwice opens a file that can be read more than once. It copies a pipe to a temporary file, or else to memory.
-// It stops at the first damage, so a wrong pipe cannot fill either.
+// openTwice opens a file so that it can be read more than once. It copies a pipe to a temporary file, or else to memory. The copy
+// stops at the first damage, so that a wrong pipe can fill neither the disk nor the memory.
 func openTwice(path string) (_ *io.SectionReader, release func(), err error) {
 	in, closeIn := os.Stdin, func() {}
 	if path != "-" {

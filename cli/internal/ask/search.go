@@ -18,7 +18,7 @@ type search struct {
 	Bucket     string            `help:"Bucket, as weir top names it." env:"-" placeholder:"NAME" group:"Instead of a caller:"`
 }
 
-// params returns the params and the entries, which nodes do not tell apart.
+// params returns the params together with the descriptor's entries, because nodes do not distinguish them.
 func (s *search) params() map[string]string {
 	all := make(map[string]string)
 	maps.Copy(all, s.Param)
@@ -34,7 +34,7 @@ func (s *search) validateNamespace() error {
 	return validateNamespace(s.Namespace)
 }
 
-// label returns the subject of a sentence, or "" if no flag is given.
+// label returns the search as the subject of a sentence, or "" if no flag is given.
 func (s *search) label() string {
 	var words []string
 	if s.Bucket != "" {

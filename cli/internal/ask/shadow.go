@@ -9,7 +9,7 @@ import (
 	"weir/limiter/customers"
 )
 
-// describeShadowTotal returns a line with the number of refusals that shadow mode has left out, if there are any.
+// describeShadowTotal returns a line with the number of refusals that limits in shadow mode would have added, if there are any.
 func describeShadowTotal(refusals []customers.Refusal) string {
 	if len(refusals) == 0 {
 		return ""
@@ -21,7 +21,7 @@ func describeShadowTotal(refusals []customers.Refusal) string {
 	return "Limits in shadow mode would have added " + english.Plural(total, "refusal") + ", listed below\n"
 }
 
-// describeShadows returns a table of those refusals.
+// describeShadows returns a table of the refusals that limits in shadow mode would have added.
 func describeShadows(refusals []customers.Refusal) string {
 	if len(refusals) == 0 {
 		return ""

@@ -38,7 +38,7 @@ Notes:
 It asks a running node if you give --admin, or --namespace without --policy. A node keeps the last good version of a file that is broken or gone, so this can bring that version back.`
 }
 
-// Run prints the file. If the operator has chosen none of several, stderr gets the names of the others.
+// Run prints the file. If the policy has several files and the operator has chosen none, stderr gets the names of the others.
 func (s *Show) Run(stdout, stderr io.Writer) (good bool, err error) {
 	if err := validateNamespace(s.Namespace); err != nil {
 		return false, err

@@ -29,10 +29,10 @@ func (s *standing) label(given map[string]string) string {
 	return printable(s.Bucket) + " (" + describeParams(rest) + ")"
 }
 
-// penaltySuffix follows the name of a bucket whose penalty lasts.
+// penaltySuffix follows the name of a bucket whose penalty is running.
 const penaltySuffix = ", which blocks it for exceeding the limit"
 
-// approximateSuffix follows the name of a bucket or rule in which a key has no count of its own.
+// approximateSuffix follows the name of a bucket or rule in which a key has only an approximate count.
 const approximateSuffix = ", by a full node's estimate"
 
 // describeRefusal returns the end of a sentence that begins with "refused".
@@ -145,8 +145,8 @@ func describePart(part limiter.SourcePart) string {
 	return text
 }
 
-// used returns what the customer has used. A window knows only its share: after a change of its limit, the same
-// requests fill another number of units.
+// used returns what the customer has used. For a window, that is a percentage: a window knows only its used share, and after a
+// change of its limit, the same requests fill another number of units.
 func (s *standing) used() string {
 	switch {
 	case s.Unread:
@@ -187,7 +187,7 @@ func tableOfLimits(limits []limiter.Standing, given map[string]string) *table {
 	return t
 }
 
-// assumedNote explains the mark "(assumed)". suggestsReport says whether report: true would remove one.
+// assumedNote returns the line that explains "(assumed)". suggestsReport is true if report: true would remove such a remark.
 func assumedNote(suggestsReport bool) string {
 	const note = "assumed: these figures hold unless your API sends a plan or a limit with the request"
 	if suggestsReport {
@@ -198,7 +198,8 @@ func assumedNote(suggestsReport bool) string {
 
 func isAssumed(s limiter.Standing) bool { return s.Assumed }
 
-// lacksReport reports whether an assumed limit is a period with a readable key. That of an address is empty, and has no report.
+// lacksReport reports whether report: true would end the assumption about a limit. That takes a period with a readable key. The
+// key of an address is empty, and cannot be reported.
 func lacksReport(s limiter.Standing) bool {
 	return s.Assumed && leaky.KindLabelled(s.Kind).Calendar && len(s.Key) > 0
 }
@@ -208,7 +209,7 @@ func (r *reasons) describeLimits() string {
 	limits := r.standings()
 	if r.Verdict.State == customers.NotLimited {
 		for i := range limits {
-			limits[i].Assumed = false // describeUnexamined says it once
+			limits[i].Assumed = false // describeUnexamined states the assumption once for all limits.
 		}
 	}
 	var b strings.Builder

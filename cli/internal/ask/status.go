@@ -114,7 +114,8 @@ func (c *cluster) describe() string {
 	return b.String()
 }
 
-// showsDowngrade reports whether the way back matters now: during an upgrade.
+// showsDowngrade reports whether to print how far the cluster can be downgraded. That matters while the members differ in
+// version.
 func (c *cluster) showsDowngrade() bool {
 	isMixed := slices.ContainsFunc(c.Members, func(m overview.Member) bool { return m.Version != c.Members[0].Version })
 	return isMixed && c.Rollback != nil

@@ -13,7 +13,7 @@ import (
 	"weir/internal/storage/backupfile"
 )
 
-// streamTimeout is the least time for which a node may pause during a backup or a restore.
+// streamTimeout is how long a node may make no progress during a backup or a restore, unless --timeout allows more.
 const streamTimeout = time.Minute
 
 // stream sends a request to the admin port, with GET if body is nil, and passes the body of the answer to read.

@@ -13,8 +13,8 @@ import (
 	"weir/internal/english"
 )
 
-// printable escapes the characters that could command a terminal or mislead its reader: control
-// characters, and those that change the direction of writing. Compact JSON keeps its meaning.
+// printable escapes the characters that could command a terminal or mislead its reader: control characters, and characters that
+// change the direction of writing. If the text is compact JSON, it keeps its meaning.
 func printable(text string) string {
 	text = strings.ToValidUTF8(text, string(utf8.RuneError))
 	var b strings.Builder
@@ -28,7 +28,7 @@ func printable(text string) string {
 	return b.String()
 }
 
-// PrintableLines escapes the same characters in each line of JSON that is written to it.
+// PrintableLines is a writer for lines of JSON. It escapes the characters that could command a terminal or mislead its reader.
 type PrintableLines struct{ To io.Writer }
 
 // Write writes one whole line.
@@ -45,9 +45,9 @@ func isUnsafeRune(c rune) bool {
 
 // table is text in columns. The first row holds their names.
 type table struct {
-	numbers []bool // by column: numbers are right-aligned
+	numbers []bool // numbers says for each column whether it has numbers, which are right-aligned.
 	rows    [][]string
-	widths  []int // of the columns that were written, which later rows keep
+	widths  []int // widths has the widths of the columns so far. Rows that are written later keep them.
 }
 
 func (t *table) add(cells ...string) { t.rows = append(t.rows, cells) }

@@ -15,8 +15,8 @@ func (f *files) tls(host string) *tls.Config {
 	return config
 }
 
-// trust makes a client accept the node's own certificate under every name, because it may lack
-// 127.0.0.1. The usual verification applies to all others.
+// trust makes a client accept the node's own certificate under every name, because it may lack 127.0.0.1. Any other certificate
+// gets the usual verification.
 func trust(config *tls.Config, own []byte, host string) {
 	config.InsecureSkipVerify = true // VerifyConnection verifies instead
 	config.VerifyConnection = func(s tls.ConnectionState) error {

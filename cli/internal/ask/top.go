@@ -52,10 +52,10 @@ func (t *Top) Run(stdout io.Writer) error {
 type top struct {
 	adminapi.Top
 
-	addresses map[string]string // the text that follows each caller's name, by hash
+	addresses map[string]string // addresses has the text that follows each caller's label, by the caller's hash.
 }
 
-// describeInterval returns the time that the lists cover. It is shorter after a start of all nodes.
+// describeInterval describes the time that the lists cover. That time is shorter after a start of all nodes.
 func (t *top) describeInterval() string {
 	if t.Since.IsZero() {
 		return "in the last " + wait(float64(t.Seconds))

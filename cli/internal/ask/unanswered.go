@@ -20,7 +20,8 @@ func isUnanswered(err error) bool {
 	return ok
 }
 
-// withOutcomeHint adds a command that shows the outcome to the error of a change, if that outcome is unknown.
+// withOutcomeHint handles the error of a change. If the node may have made the change anyway, it adds a command that shows the
+// outcome.
 func (a *Access) withOutcomeHint(err error, command commandText) error {
 	if !isUnanswered(err) {
 		return err
@@ -33,12 +34,12 @@ func (a *Access) withFlags(c commandText) commandText {
 	return c.with("token-file", a.TokenFile).with("ca", a.CA).with("tls-cert", a.TLSCert)
 }
 
-// withFlags is like that of [Access], and also adds the admin ports.
+// withFlags is like [Access.withFlags], and also adds --admin.
 func (p *AdminPort) withFlags(c commandText) commandText {
 	return p.Access.withFlags(c.with("admin", withoutPasswords(p.Admin)))
 }
 
-// withOutcomeHint is like that of [Access], for a command that asks the same admin ports.
+// withOutcomeHint is like [Access.withOutcomeHint], and also adds --admin to the command.
 func (p *AdminPort) withOutcomeHint(err error, command commandText) error {
 	return p.Access.withOutcomeHint(err, command.with("admin", withoutPasswords(p.Admin)))
 }

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	usagePageRows = 2000        // so that a page with long keys is below maxAnswer
-	usageTimeout  = time.Minute // for which a node may read the counts of all customers
+	usagePageRows = 2000        // usagePageRows keeps a page with long keys below maxAnswer.
+	usageTimeout  = time.Minute // usageTimeout is how long a node may read the counts of all customers.
 )
 
 // Usage lists the counts of reported buckets.
@@ -58,7 +58,7 @@ With --json, each page of the answer is one line. The command waits a minute by 
 type usagePage struct {
 	adminapi.UsagePage
 
-	line string // the whole answer
+	line string // line is the whole answer as JSON.
 }
 
 // Run prints the list, and reports whether it is complete. If it is not, stderr gets the causes.

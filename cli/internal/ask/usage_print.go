@@ -111,7 +111,7 @@ type usageCSV struct {
 	to io.Writer
 
 	parts []string
-	out   *csv.Writer // nil before the header
+	out   *csv.Writer // out is nil until the header is written.
 	guard func(string) string
 }
 
@@ -147,7 +147,8 @@ func (c *usageCSV) writeHeader(page *usagePage) (err error) {
 	c.parts = slices.Sorted(maps.Keys(seen))
 	cells := []string{"bucket"}
 	for _, part := range c.parts {
-		if policy.PartOf(part) == part && !strings.HasPrefix(part, "params.") { // as in a file of overrides
+		// The column gets the same name as in a file of overrides.
+		if policy.PartOf(part) == part && !strings.HasPrefix(part, "params.") {
 			part = "params." + part
 		}
 		cells = append(cells, printable(part))

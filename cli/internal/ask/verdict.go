@@ -68,7 +68,7 @@ func (r *reasons) describeFree(caller string) string {
 		return "No limit of " + caller + " refuses now, and weir remembers no recent refusal\n"
 	case len(r.Refusals) > 0:
 		last := &r.Refusals[0]
-		if last.Reason != "no_identity" { // which refuses until the API server sends an address
+		if last.Reason != "no_identity" { // A missing address keeps refusing until the API server sends one.
 			caller += " is not limited now. It"
 		}
 		return fmt.Sprintf("%s was last refused at %s %s\n", caller, instant(last.Last, last.Last), cause(last.Reason, bucketOf(last)))
@@ -80,7 +80,7 @@ func (r *reasons) describeFree(caller string) string {
 	return caller + " is not limited now, and weir remembers no recent refusal\n"
 }
 
-// findsNothing reports whether weir has looked for a customer in vain, as it does if the name is wrong.
+// findsNothing reports whether weir has searched for a customer and found no trace, as happens if its name is misspelt.
 func (r *reasons) findsNothing() bool {
 	traces := len(r.Refusals) + len(r.Shadow) + len(r.Overrides) + len(r.Blocks)
 	isWhole := r.hasCounts && r.bucket == "" && len(r.Missing) == 0
@@ -88,8 +88,8 @@ func (r *reasons) findsNothing() bool {
 	return isWhole && traces == 0 && !isCounted
 }
 
-// lacksCaller reports whether the operator has given only params, and some buckets count by something else. Their
-// refusals are missing, too.
+// lacksCaller reports whether the operator has given only params, although some buckets count by something else. The answer then
+// lacks those buckets, and their refusals.
 func (r *reasons) lacksCaller() bool { return r.hasOnlyParams && len(r.NotExamined) > 0 }
 
 func (r *reasons) causesInLimits() (causes []string) {
@@ -99,13 +99,13 @@ func (r *reasons) causesInLimits() (causes []string) {
 	return causes
 }
 
-// causesIn names each limit once, with the longest wait.
+// causesIn returns the causes of the refusals. It names each limit once, with the longest wait.
 func causesIn(refusals []customers.Refusal) (causes []string) {
 	if i := slices.IndexFunc(refusals, func(r customers.Refusal) bool { return r.Reason == "blocked" }); i >= 0 {
-		refusals = refusals[i : i+1] // the block of a param also bans its buckets
+		refusals = refusals[i : i+1] // The block of a param also bans its buckets, so their refusals add nothing.
 	}
 	waits := make(map[string]float64)
-	slots := make(map[string]bool) // these have no wait, because a slot returns when its request ends
+	slots := make(map[string]bool) // These causes get no wait, because a slot returns when its request ends.
 	for _, r := range refusals {
 		by := cause(r.Reason, bucketOf(&r))
 		isBlocked := !r.BlockedUntil.IsZero()
@@ -178,7 +178,7 @@ func (r *reasons) describePenalties() string {
 				remedy += " to /ns/" + f.Namespace
 			}
 			add("The limit in the request", f.BlockedUntil, false, remedy)
-		default: // a refusal does not say what its key has
+		default: // A refusal does not show all parts of its bucket's key.
 			remedy := ", add what its key lacks to: " + string(r.port.withFlags(r.resetOf(&f)))
 			add(f.Bucket, f.BlockedUntil, f.OfCustomer, remedy)
 		}
@@ -196,7 +196,7 @@ func namesCustomer(key map[string]string) bool {
 	return false
 }
 
-// resetOf returns a reset with all that is known of a refused request.
+// resetOf returns the command for a reset, with everything that is known about a refused request.
 func (r *reasons) resetOf(f *customers.Refusal) commandText {
 	key := make(map[string]string)
 	maps.Copy(key, r.given)
@@ -205,14 +205,15 @@ func (r *reasons) resetOf(f *customers.Refusal) commandText {
 		key[policy.PartOf(name)] = params.Get(name)
 	}
 	if f.Credential != "" {
-		key[names.Account] = cmp.Or(key[names.Account], "ID") // without one, the reset would be that of the address
+		// Without an account, the command would reset the count of the address.
+		key[names.Account] = cmp.Or(key[names.Account], "ID")
 		key[names.Credential] = f.Credential
 		key[names.Application] = f.Application
 	}
 	return resetCommand(f.Bucket, key, f.IP)
 }
 
-// resetCommand returns the command that resets the counter with that key and address.
+// resetCommand returns the command that resets the count with that key and address.
 func resetCommand(bucket string, key map[string]string, ip string) commandText {
 	c := commandText("weir decide --action reset").with("bucket", bucket)
 	for _, part := range slices.Sorted(maps.Keys(key)) {

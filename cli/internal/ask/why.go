@@ -21,7 +21,7 @@ import (
 // Why shows what refuses a caller, or did so a short while ago.
 type Why struct {
 	Caller
-	Search *search `embed:""` // a pointer, so that commands are comparable
+	Search *search `embed:""` // Search is a pointer, so that commands are comparable.
 	AdminPort
 }
 
@@ -116,14 +116,14 @@ func (p *AdminPort) why(c *Caller, s *search) (found *reasons, line string, err 
 type reasons struct {
 	adminapi.Explanation
 
-	given    map[string]string // the parts of keys that the operator has named
-	ip       string            // the same
-	isSearch bool              // the operator has named no caller
-	port     *AdminPort        // that was asked
+	given    map[string]string // given has the key parts that the operator has named.
+	ip       string            // ip is the address that the operator has named, if any.
+	isSearch bool              // isSearch is true if the operator has given a flag of [search], such as --param or --bucket.
+	port     *AdminPort        // port is the admin port that was asked.
 
-	hasOnlyParams bool   // the operator has given params, but no caller
-	hasCounts     bool   // the answer has the customer's counts, as far as weir can find them
-	bucket        string // the only one that the operator has asked about, if any
+	hasOnlyParams bool   // hasOnlyParams is true if the operator has given params, but no caller.
+	hasCounts     bool   // hasCounts is true if the answer has the customer's counts, as far as weir can find them.
+	bucket        string // bucket is the only bucket that the operator has asked about, or empty.
 }
 
 // standings returns the limits in a new slice.
@@ -148,7 +148,7 @@ func bucketOf(r *customers.Refusal) string {
 	return r.Bucket + " (" + describeQuery(r.Params) + ")"
 }
 
-// describe begins with sentences that can be read to the customer.
+// describe returns the answer as text. It begins with sentences that can be read to the customer.
 func (r *reasons) describe(caller string) string {
 	var b strings.Builder
 	b.WriteString(r.describeVerdict(caller))
@@ -181,8 +181,8 @@ func (r *reasons) describe(caller string) string {
 	return b.String()
 }
 
-// describeBlocks returns a sentence for each group of blocks that end together, the earliest first. Later ones outlast it.
-// declared has the credentials of the policy.
+// describeBlocks returns a sentence for each group of blocks that end together, the earliest group first. declared has the
+// credentials that the policy declares.
 func describeBlocks(caller string, blocks []adminapi.CallerBlock, declared []string) (text string) {
 	byEnd := func(a, b adminapi.CallerBlock) int { return a.EndsAt.Compare(b.EndsAt) }
 	rest := slices.SortedStableFunc(slices.Values(blocks), byEnd)
@@ -190,7 +190,7 @@ func describeBlocks(caller string, blocks []adminapi.CallerBlock, declared []str
 		return describeBlock(caller, rest[len(rest)-1])
 	}
 	for len(rest) > 0 {
-		// One command blocks the credentials one after another.
+		// One command blocks the credentials one after another, so their ends differ slightly.
 		group := slices.IndexFunc(rest, func(b adminapi.CallerBlock) bool { return b.EndsAt.Sub(rest[0].EndsAt) > time.Minute })
 		if group < 0 {
 			group = len(rest)
@@ -201,7 +201,7 @@ func describeBlocks(caller string, blocks []adminapi.CallerBlock, declared []str
 	return text
 }
 
-// describeCovered names the credentials of so many blocks, unless all blocks together cover the whole account.
+// describeCovered names the credentials of blocks[:first]. It returns "" if all blocks together cover the whole account.
 func describeCovered(blocks []adminapi.CallerBlock, first int, declared []string) string {
 	var kinds []string
 	for _, b := range blocks {
@@ -229,7 +229,7 @@ func describeBlock(caller string, b adminapi.CallerBlock) string {
 	return text + "\n"
 }
 
-// endOf returns the instant at which the block ends, in relation to the clock of the node.
+// endOf returns the time at which a block ends. It adds the date unless that is today on the node's clock.
 func endOf(b adminapi.Block) string {
 	return instant(b.EndsAt, b.EndsAt.Add(-time.Duration(b.RetryAfter*float64(time.Second))))
 }
@@ -267,7 +267,7 @@ func cause(reason limiter.Reason, bucket string) string {
 	case "unreachable":
 		return "because no node could decide"
 	}
-	return "for the reason " + printable(string(reason)) // of a later version
+	return "for the reason " + printable(string(reason)) // A later version may have further reasons.
 }
 
 func tableOfBlocks(blocks []adminapi.CallerBlock) *table {
@@ -280,14 +280,14 @@ func tableOfBlocks(blocks []adminapi.CallerBlock) *table {
 	return t
 }
 
-// tableOfRefusals has the longest texts at the end, so that most rows take less than 100 columns.
+// tableOfRefusals returns a table of refusals. The longest texts come last, so that most rows take less than 100 columns.
 func tableOfRefusals(refusals []customers.Refusal) *table {
 	t := &table{numbers: []bool{false, true, false, false, false, false}}
 	t.add("LAST", "TIMES", "CREDENTIAL", "ADDRESS", "BUCKET", "ROUTE")
 	for _, r := range refusals {
 		bucket := bucketOf(&r)
 		if r.Reason != "bucket" && r.Reason != "global" && r.Reason != "concurrency" {
-			bucket = "(" + string(r.Reason) + ")" // not exhausted, whichever bucket it was
+			bucket = "(" + string(r.Reason) + ")" // Whichever bucket it was, it is not exhausted.
 		}
 		t.add(r.Last.Local().Format(time.TimeOnly), strconv.FormatUint(r.Count, 10), describeCredential(r.Credential, r.Application), orDash(r.IP),
 			orDash(bucket), routeIn(r.Namespace, r.Route))

@@ -10,7 +10,8 @@ const (
 	ExitUsage  = 2 // a flag or file is invalid, the node cannot start, or no node answers
 )
 
-// ExitStatus converts the result of a method Run.
+// ExitStatus converts the result of a command's method Run to an exit status, and the error to print. An error with a method
+// IsPrinted gives ExitFailed, and is not printed again.
 func ExitStatus(good bool, err error) (int, error) {
 	_, isBadResult := err.(interface{ IsPrinted() })
 	switch {

@@ -22,7 +22,8 @@ func ReadTokens(path string) (Tokens, error) {
 	return Tokens{path, string(data)}, err
 }
 
-// Choose returns a token whose role is one of roles, or else support, for which the node decides.
+// Choose returns a token whose role is one of roles. If there is none, it returns a token of the role support, and the node
+// decides whether that suffices.
 //
 // A node's file may have the tokens of several people, and the name of a token is the author of a change. So the token
 // of the user comes first, and then one without a name.

@@ -23,10 +23,10 @@ type Queue struct {
 
 	mu       sync.Mutex
 	lines    [][]byte
-	size     int           // of lines, in bytes
-	idle     chan struct{} // closed when the goroutine ends; nil while there is none
+	size     int           // size is the total length of lines, in bytes.
+	idle     chan struct{} // idle is closed when the goroutine ends. It is nil while there is none.
 	dropped  uint64
-	reported uint64 // of dropped
+	reported uint64 // reported is how many of the dropped lines the log has mentioned.
 }
 
 // New returns a queue in front of a destination. newLogger gives the format of the line that reports drops.

@@ -15,7 +15,7 @@ type targetSet struct {
 	index   pathindex.Index
 }
 
-// newTargetSet lists each target whole, and after each segment that the matcher may strip.
+// newTargetSet indexes each target with its whole path, and again without each prefix that the policy's matcher may strip.
 func newTargetSet(targets []target, prefixes []string) *targetSet {
 	stripped := strings.ReplaceAll(regexp.QuoteMeta("/index.php"+strings.Join(prefixes, "")), policy.AnyVersion, `v\d+`)
 	mayBeStripped := regexp.MustCompile("(?i)^(" + strings.ReplaceAll(stripped, "/", "|") + ")$")

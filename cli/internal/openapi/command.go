@@ -11,7 +11,7 @@ import (
 	"weir/policy/file"
 )
 
-// Flags are those of weir policy check that compare the policy with an API.
+// Flags are the flags of weir policy check that compare the policy with an API.
 type Flags struct {
 	OpenAPI string `name:"openapi" help:"Also list the routes that match no operation of this API, or do so only on some of its servers, and exit with 1 if there are any. OpenAPI 3 or Swagger 2, in JSON or YAML, up to 32 MiB and about 2 million values." placeholder:"FILE"`
 
@@ -19,8 +19,8 @@ type Flags struct {
 	Ignore   []string `help:"With --openapi: a route that needs no operation, such as 'OPTIONS /*' or a WebSocket's. Repeatable." placeholder:"ROUTE" sep:"none"`
 }
 
-// Check prints how the policy fits the OpenAPI document in a file, and returns [Report.Fits].
-// The policy is nil for files of domains.
+// Check prints how the policy fits the OpenAPI document in a file, and returns [Report.Fits]. p is nil for a configuration for
+// Envoy, which is an error.
 func (f *Flags) Check(stdout io.Writer, p *policy.Policy) (fits bool, err error) {
 	if p == nil {
 		return false, errors.New("--openapi: files for Envoy have no routes; name a policy file")
@@ -41,7 +41,7 @@ func (f *Flags) Check(stdout io.Writer, p *policy.Policy) (fits bool, err error)
 	return report.Fits(), err
 }
 
-// options checks --base-path and --ignore.
+// options validates --base-path and --ignore, and returns them as Options.
 func (f *Flags) options(p *policy.Policy) (Options, error) {
 	options := Options{BasePaths: f.BasePath}
 	for _, path := range f.BasePath {

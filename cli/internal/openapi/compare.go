@@ -9,11 +9,12 @@ import (
 
 // Options has what the user knows, and the document does not say.
 type Options struct {
-	BasePaths []string // replace the paths of all servers
-	Ignored   []string // the names of routes that need no operation
+	BasePaths []string // BasePaths replace the paths of all servers.
+	Ignored   []string // Ignored has the names of routes that need no operation.
 }
 
-// maxSearches is for how many misses Compare looks through all operations. Later ones get a hint only for a typo.
+// maxSearches is the number of misses for which Compare searches all operations for the nearest one. Later misses get a hint only
+// for a typo.
 const maxSearches = 100
 
 // Compare matches each operation as a node matches the path of a request.
@@ -64,8 +65,9 @@ func (d *Document) Compare(p *policy.Policy, options Options) *Report {
 	return r
 }
 
-// comparison holds the readings of a document. A proxy or a framework may remove a server's path before weir sees
-// a request, and the document does not say so.
+// comparison holds the possible readings of a document. A proxy or a framework may remove a server's path, the base, before weir
+// sees a request, and the document does not say so. So the operations are matched with their bases, without them, and with v1 in
+// place of a version parameter.
 type comparison struct {
 	policy     *policy.Policy
 	operations []operation
@@ -73,7 +75,9 @@ type comparison struct {
 	index      *index
 
 	withBase, withoutBase, withVersion matches
-	fixed, spanning, unread            *targetSet // in every reading that is possible
+	// These sets have the targets of all possible readings: those with a fixed number of segments, those with a parameter that
+	// spans segments, and those whose methods are unknown.
+	fixed, spanning, unread *targetSet
 }
 
 func newComparison(d *Document, p *policy.Policy, basePaths []string) *comparison {
@@ -119,7 +123,7 @@ func (c *comparison) isCertain(route *policy.Route) bool {
 	return c.knowsBase || c.withoutBase.reaching[route] != nil
 }
 
-// whyMayMatch says why a route that is not certain may still match. It returns "" if the route cannot.
+// whyMayMatch explains why a route that is not certain to match may still do so. It returns "" if the route cannot match.
 func (c *comparison) whyMayMatch(route *policy.Route, nearest *operation, isTypo bool) string {
 	if o := c.withBase.reaching[route]; o != nil {
 		return fmt.Sprintf("which matches if weir sees paths with %[1]s (--base-path %[1]s), and limits nothing if it does not (--base-path /)", c.baseFor(route, o))
@@ -155,7 +159,7 @@ func (c *comparison) baseFor(route *policy.Route, o *operation) string {
 
 // matches is the result of one reading.
 type matches struct {
-	reaching map[*policy.Route]*operation // one of those that the route counts
+	reaching map[*policy.Route]*operation // reaching has, for each route, one of the operations that it counts.
 	routed   map[*operation]bool
 }
 

@@ -58,8 +58,8 @@ func decode(text []byte) (value any, err error) {
 	return value, nil
 }
 
-// approximateValues counts the marks that can begin a value, or a key with its value. Package yaml has no limit of its own, and
-// builds its whole tree at once.
+// approximateValues returns roughly how many values a document has, by counting the characters that can begin a value, or a key
+// with its value. Package yaml has no limit of its own, and builds its whole tree at once.
 func approximateValues(text []byte) (n int) {
 	isYAML := !isJSON(text)
 	for i, c := range text {
@@ -87,11 +87,11 @@ func isJSON(text []byte) bool {
 
 const maxMerged = 1_000_000
 
-// converter turns YAML into objects, lists and strings. Package yaml would compare each key of a mapping with all
+// converter turns YAML into objects, lists and strings. The decoder of package yaml would compare each key of a mapping with all
 // others, and copy the value of each alias.
 type converter struct {
 	anchors map[*yaml.Node]any
-	merged  int // fields that merge keys have copied
+	merged  int // merged counts the fields that merge keys have copied.
 }
 
 func (c *converter) convert(n *yaml.Node) (value any) {

@@ -18,15 +18,15 @@ import (
 )
 
 const (
-	maxSize       = 32 << 20  // bytes of a document
-	maxValues     = 2_000_000 // each takes up to 500 bytes of memory
+	maxSize       = 32 << 20  // maxSize bounds the bytes of a document.
+	maxValues     = 2_000_000 // maxValues bounds its values, each of which takes up to 500 bytes of memory.
 	maxOperations = 100_000
-	maxSegments   = 2_000_000 // of all operations on all their servers
-	maxPath       = 2048      // bytes of a path, a reference or a server's URL
-	maxReferences = 8         // that lead from one to the next
+	maxSegments   = 2_000_000 // maxSegments bounds the path segments of all operations on all their servers.
+	maxPath       = 2048      // maxPath bounds the bytes of a path, a reference or a server's URL.
+	maxReferences = 8         // maxReferences bounds a chain of references.
 )
 
-// Places with operations that are not read.
+// These constants name the places with operations that the package does not read.
 const (
 	amazonAnyMethod = "x-amazon-apigateway-any-method"
 	azurePaths      = "x-ms-paths"
@@ -42,17 +42,17 @@ var (
 // Document has the operations of an API, sorted by path.
 type Document struct {
 	operations []operation
-	unread     []operation // paths whose methods are unknown
-	gaps       []string    // what was not examined, and why
-	relative   []string    // the first servers whose URLs continue that of the document
-	unresolved string      // the first reference that may hide the pattern of a parameter
+	unread     []operation // unread has the paths whose methods are unknown.
+	gaps       []string    // gaps says what was not examined, and why.
+	relative   []string    // relative has the first servers whose URLs are relative to that of the document.
+	unresolved string      // unresolved is the first unresolved reference that may hide the pattern of a parameter.
 }
 
 type operation struct {
 	method string
-	path   string   // such as /users/{id}
-	bases  []string // the paths of its servers, without a final slash; at least one
-	hidden string   // for an unread path, where its operations are
+	path   string   // path is a template such as /users/{id}.
+	bases  []string // bases has the paths of the operation's servers, without a final slash. There is at least one.
+	hidden string   // hidden says, for an unread path, where its operations are.
 }
 
 func (o *operation) String() string { return o.method + " " + o.bases[0] + o.path }
@@ -174,7 +174,8 @@ func (d *Document) addUnread(path string, bases []string, extension string) {
 	d.gaps = append(d.gaps, path+", which uses "+extension)
 }
 
-// resolve returns the fields of a path and of the items that it refers to, and the reference that it cannot follow.
+// resolve returns the fields of a path item, merged with those of the items that it refers to. unresolved is the reference that
+// it cannot follow, if any.
 func resolve(root, item object) (fields object, unresolved string) {
 	fields = make(object)
 	for range maxReferences {

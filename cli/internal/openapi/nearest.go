@@ -10,12 +10,13 @@ import (
 	"weir/policy"
 )
 
-// index finds the operation that the author of a route has probably meant.
+// index finds the operation that the author of a route has probably meant. It compares shapes: paths in lower case, without a
+// final slash, and with a colon for each parameter.
 type index struct {
-	shapes     []string // in the order of the document
+	shapes     []string // shapes are in the order of the document.
 	sorted     []string
-	positions  map[string]int          // in shapes
-	operations map[string][]*operation // by shape
+	positions  map[string]int          // positions has the index of each shape in shapes.
+	operations map[string][]*operation // operations has the operations of each shape.
 }
 
 // newIndex lists each target with and without the prefixes that a route may leave out.
@@ -76,14 +77,15 @@ func (x *index) operationOf(shape, method string) *operation {
 	return found[max(i, 0)]
 }
 
-// speller finds the texts that differ from a written one by at most so many inserted, removed or replaced bytes.
+// speller finds the texts that differ from written by at most the given number of inserted, removed or replaced bytes.
 type speller struct {
 	written string
 	most    int
 }
 
-// within searches sorted texts whose first n bytes are equal. distances are those of these bytes from each beginning of the
-// written text. It gives up on a beginning that differs too much already, so it reads few texts.
+// within returns the close texts among sorted, whose first n bytes are all equal. distances[i] is the edit distance between these
+// n bytes and the first i bytes of s.written. within walks the texts like a trie, and gives up on a prefix that already differs
+// too much, so it reads few of them.
 func (s speller) within(sorted []string, n int, distances []int) (found []string) {
 	if slices.Min(distances) > s.most {
 		return nil

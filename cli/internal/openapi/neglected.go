@@ -10,13 +10,13 @@ import (
 // neglectedServer is a server with operations that have their limit only on other servers.
 type neglectedServer struct {
 	base  string
-	first string // of those operations
+	first string // first is the first of those operations, and more counts the others.
 	more  int
 }
 
-// neglectedServers returns them in the order of the document.
+// neglectedServers returns the neglected servers, in the order of the document.
 func (c *comparison) neglectedServers() (servers []neglectedServer) {
-	positions := make(map[string]int) // by base
+	positions := make(map[string]int) // positions has the index in servers of each base.
 	for i := range c.operations {
 		o := &c.operations[i]
 		for _, base := range neglectedBases(c.policy, o) {
@@ -36,7 +36,7 @@ func neglectedBases(p *policy.Policy, o *operation) []string {
 		return nil
 	}
 	routes := make(map[string][]*policy.Route, len(o.bases))
-	var wanted []*policy.Route // one of each server with a limit of its own
+	var wanted []*policy.Route // wanted has one route for each server that has a specific limit.
 	for _, base := range o.bases {
 		plain := []target{{o, segmentsOf(base + o.path)}}
 		for _, t := range append(plain, withVersion(plain)...) {
@@ -49,7 +49,8 @@ func neglectedBases(p *policy.Policy, o *operation) []string {
 	return slices.DeleteFunc(slices.Clone(o.bases), func(base string) bool { return isLimited(p, routes[base], wanted) })
 }
 
-// isLimited reports whether the routes spend in a limit of their own, or else all that the wanted ones spend.
+// isLimited reports whether the routes of a server spend in a specific limit, or else spend at least what each wanted route
+// spends.
 func isLimited(p *policy.Policy, routes, wanted []*policy.Route) bool {
 	if slices.ContainsFunc(routes, func(r *policy.Route) bool { return isSpecificLimit(r) && spends(r) }) {
 		return true

@@ -11,18 +11,18 @@ import (
 // Report says how well a policy fits an API.
 type Report struct {
 	operations  int
-	unrouted    []string // operations without a route of their own
+	unrouted    []string // unrouted has the operations without a route of their own.
 	hasFallback bool
 	neglected   []neglectedServer
 	misses      []miss
-	gaps        []string // what was not examined, and why
+	gaps        []string // gaps says what was not examined, and why.
 }
 
 // miss is a route that matches no operation.
 type miss struct {
 	route    string
-	nearest  string   // may be empty
-	prefixes []string // the strip_prefixes with which the nearest operation would match; may be empty
+	nearest  string   // nearest is the most similar operation. It may be empty.
+	prefixes []string // prefixes are the strip_prefixes with which the nearest operation would match, if any.
 }
 
 // Fits reports whether each route that could be examined matches an operation, and does so on all of its servers.

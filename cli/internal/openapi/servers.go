@@ -82,7 +82,7 @@ func rebase(operations []operation, paths []string) []operation {
 
 func clip(text string) string { return text[:min(len(text), maxPath)] }
 
-// isRelative reports whether a URL continues that of the document, as v1.0 and ./v2 do. So does example.org/v2, although its
+// isRelative reports whether a URL is relative to that of the document, as v1.0 and ./v2 are. So is example.org/v2, although its
 // author has probably left out the scheme.
 func isRelative(url string) bool {
 	first, _, _ := strings.Cut(url, "/")
@@ -90,11 +90,13 @@ func isRelative(url string) bool {
 }
 
 var (
-	ipv4   = regexp.MustCompile(`^\d+(\.\d+){3}$`)
-	domain = regexp.MustCompile(`\.([A-Za-z]{2,}|xn--[\w-]+)\.?$`) // a version such as v1.0 ends otherwise
+	ipv4 = regexp.MustCompile(`^\d+(\.\d+){3}$`)
+	// domain matches a top-level domain, but no version such as v1.0.
+	domain = regexp.MustCompile(`\.([A-Za-z]{2,}|xn--[\w-]+)\.?$`)
 )
 
-// beginsPath reports whether the first segment of a URL without slashes before it belongs to the path, unlike a host or dots.
+// beginsPath reports whether the first segment of a URL without a scheme belongs to its path. A host does not, and neither do "."
+// and "..".
 func beginsPath(first string) bool {
 	isHost := strings.Contains(first, ":") || ipv4.MatchString(first) || domain.MatchString(first)
 	return !isHost && strings.Trim(first, ".") != ""

@@ -7,13 +7,13 @@ import (
 	"strings"
 )
 
-// spanSuffix ends a parameter whose values can have any number of segments, as in a route.
+// spanSuffix ends a parameter that spans segments: its values can have any number of them. A route spells that in the same way.
 const spanSuffix = "...}"
 
 var (
-	// parameter also matches one with a template, such as {name=projects/*}.
+	// parameter matches a parameter of a path, also with a template, such as {name=projects/*}.
 	parameter = regexp.MustCompile(`\{[^{}]*\}`)
-	// spanningName matches the spellings of AWS, Google and several frameworks.
+	// spanningName matches the ways in which AWS, Google and several frameworks name a parameter that spans segments.
 	spanningName  = regexp.MustCompile(`^[+*]+|([+*]|\.\.\.|:path|:\.[*+])$`)
 	fixedTemplate = regexp.MustCompile(`^([\w-]+|\*)(/([\w-]+|\*))+$`)
 	negatedClass  = regexp.MustCompile(`\[\^[^\]]*\]`)
@@ -22,8 +22,8 @@ var (
 // maxParameters bounds what is read of one list, which aliases can repeat for each operation.
 const maxParameters = 256
 
-// spellOut rewrites the parameters of a path that span segments. One of a fixed form becomes its segments, such as
-// shelves/{parent}. Any other gets spanMark. The owners, a path and its operation, declare the parameters.
+// spellOut rewrites the parameters of a path that span segments. A parameter with a fixed form is replaced by its segments, such
+// as shelves/{parent}. Any other gets spanSuffix. The owners, a path item and its operation, declare the parameters.
 func (d *Document) spellOut(root object, path string, owners ...object) string {
 	declared, unresolved := pathParameters(root, owners)
 	return clip(parameter.ReplaceAllStringFunc(path, func(written string) string {
@@ -44,7 +44,8 @@ func (d *Document) spellOut(root object, path string, owners ...object) string {
 	}))
 }
 
-// pathParameters returns the declarations by name, and a reference that it cannot follow. The last owner wins.
+// pathParameters returns the declarations of the owners' path parameters by name, and a reference that it cannot follow. The last
+// owner's declaration wins.
 func pathParameters(root object, owners []object) (declared map[string]object, unresolved string) {
 	declared = make(map[string]object)
 	for _, owner := range owners {
@@ -112,7 +113,7 @@ func templateOf(declaration object, patterns []string) string {
 		}
 	}
 	for _, field := range []string{"x-multi-segment", "x-ms-skip-url-encoding", "allowReserved"} {
-		if as[bool](declaration[field]) || as[string](declaration[field]) == "true" { // JSON, YAML
+		if as[bool](declaration[field]) || as[string](declaration[field]) == "true" { // JSON yields a boolean, and YAML a string.
 			return "**"
 		}
 	}

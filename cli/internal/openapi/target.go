@@ -11,7 +11,7 @@ import (
 // target is an operation on one of its servers.
 type target struct {
 	*operation
-	segments []string // a parameter such as {id} stands for its own value, since no literal of a route equals it
+	segments []string // In segments, a parameter such as {id} stands for its own value, since no literal of a route equals it.
 }
 
 // versionParam matches a segment whose values strip_prefixes may remove.
@@ -27,7 +27,7 @@ func targetsOf(operations []operation) (targets []target) {
 	return targets
 }
 
-// bareTargetsOf leaves out the paths of the servers.
+// bareTargetsOf returns a target for each operation, without the path of any server.
 func bareTargetsOf(operations []operation) (targets []target) {
 	for i := range operations {
 		targets = append(targets, target{&operations[i], segmentsOf(operations[i].path)})
@@ -36,7 +36,7 @@ func bareTargetsOf(operations []operation) (targets []target) {
 }
 
 func segmentsOf(path string) []string {
-	if end := strings.IndexAny(path, "?#"); end >= 0 { // some documents tell operations apart by these
+	if end := strings.IndexAny(path, "?#"); end >= 0 { // Some documents distinguish operations by a query or fragment.
 		path = path[:end]
 	}
 	return strings.Split(path[1:], "/")
@@ -94,7 +94,8 @@ func findServing(targets *targetSet, p *policy.Policy, route *policy.Route) *ope
 	return nil
 }
 
-// fill gives the parameters from a segment on the values that a route has there. It fails if their literals differ.
+// fill returns the target with the route's segments in place of its parameters, from the index start on. ok is false if a literal
+// of the target differs from that of the route.
 func (t target) fill(start int, wanted []string) (_ target, ok bool) {
 	for i, want := range wanted {
 		have := t.segments[start+i]

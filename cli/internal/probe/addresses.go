@@ -6,13 +6,14 @@ import (
 	"strings"
 )
 
-// forgedAddress is in the range for benchmarks, so it spends no visitor's limit. The next serial has another /24.
+// forgedAddress returns an address in the range for benchmarks, so that it spends no visitor's limit. Consecutive serials get
+// different /24 networks.
 func forgedAddress(serial int) string {
 	return fmt.Sprintf("198.%d.%d.%d", 18+serial/256%2, serial%256, 1+serial/512%254)
 }
 
-// publicAddress is for libraries that skip an address which is not public, as python-ipware does. They take this range for
-// public, but it has no visitors either: it was that of 6to4's relays (RFC 7526).
+// publicAddress returns an address for libraries that skip any address which is not public, as python-ipware does. They take this
+// range for public, but it has no visitors either: it was that of 6to4's relays (RFC 7526).
 func publicAddress(serial int) string { return fmt.Sprint("192.88.99.", 1+serial%254) }
 
 // maxEntries is the longest list of addresses that the probe forges.
@@ -36,7 +37,7 @@ func addresses(r request) family {
 		}
 		f.disguises = append(f.disguises, *first)
 	}
-	// A server that trusts more proxies than there are needs several entries, and some need exactly so many.
+	// A server that trusts more proxies than there are is fooled only by several entries, and some only by an exact number.
 	addList := func(header, prefix string, given []string) {
 		list := func(address func(serial int) string, entries int) func(serial int) string {
 			return func(serial int) string {

@@ -11,7 +11,7 @@ import (
 	"weir/internal/english"
 )
 
-// The parts of a limit as the drafts of RateLimit announce it: "login";q=5;w=240, or earlier 5;w=240.
+// These patterns match the parts of a limit as the drafts of RateLimit announce it: "login";q=5;w=240, or earlier 5;w=240.
 var (
 	announcedQuota  = regexp.MustCompile(`(?:^|;\s*q=)\s*(\d+)`)
 	announcedWindow = regexp.MustCompile(`;\s*w=(\d{1,9})\b`)

@@ -143,7 +143,7 @@ func (c *Command) probe(stderr io.Writer) (*Report, error) {
 	})
 }
 
-// readRoots returns nil for the CAs of this machine.
+// readRoots returns the CAs of --cacert, or nil for those of this machine.
 func (c *Command) readRoots() (*x509.CertPool, error) {
 	if c.CACert == "" {
 		return nil, nil
@@ -159,7 +159,7 @@ func (c *Command) readRoots() (*x509.CertPool, error) {
 	return roots, nil
 }
 
-// headers returns those of -H, as -b and --compressed change them.
+// headers returns the headers of -H, as -b and --compressed change them.
 func (c *Command) headers() ([]string, error) {
 	headers := slices.Clone(c.Header)
 	if c.Compressed {

@@ -13,20 +13,20 @@ import (
 // A disguise is a change to a request that should not free it from its limit.
 type disguise struct {
 	name  string
-	apply func(serial int) request // another serial gives another forged value
+	apply func(serial int) request // apply returns the disguised request. Each serial gives another forged value.
 
-	otherwise *disguise // a variant, which is tried if this one is refused
+	otherwise *disguise // otherwise is a variant to try if this disguise is refused, or nil.
 }
 
 // A family has disguises with a common remedy.
 type family struct {
 	disguises    []disguise
 	remedy       string
-	reroutes     bool // a disguise may reach another handler, so its status proves too little
-	isCredential bool // a disguise may be rejected before the limit, or count by address
+	reroutes     bool // reroutes is true if a disguise may reach another handler, so that its status proves too little.
+	isCredential bool // isCredential is true if a disguise may be rejected before the limit, or count by address.
 
-	// control, if set, cannot reach the probed handler. If it is served anyway, a served disguise proves nothing, and
-	// the report has unexamined.
+	// control, if set, is a request that cannot reach the probed handler. If it is served anyway, a served disguise proves
+	// nothing, and the report lists the text in unexamined.
 	control    *request
 	unexamined string
 }
@@ -82,8 +82,8 @@ func queries(r request) family {
 	return family{disguises: list, remedy: "Leave the query out when you choose the limit and its key"}
 }
 
-// spellings changes the text of the last segment only. The control shows whether that is a parameter, whose other
-// values rightly have their own counts.
+// spellings returns disguises that spell the path differently. They change the letters of the last segment only. The control
+// shows whether that segment is a parameter, whose other values rightly have their own counts.
 func spellings(r request) family {
 	whole := r.url.EscapedPath()
 	trimmed := strings.TrimSuffix(whole, "/")
@@ -137,8 +137,8 @@ func head(r request) family {
 	return family{disguises: []disguise{fixed("HEAD for GET", r.withMethod(http.MethodHead))}, remedy: "Count HEAD as GET", reroutes: true}
 }
 
-// overrides sends another method, and names the request's own in an override. It never sends POST for a GET, because a
-// server that ignores the override might change data.
+// overrides returns disguises that send another method, and name the request's own in an override. It never sends POST for a GET,
+// because a server that ignores the override might change data.
 func overrides(r request) family {
 	if r.isSafe() {
 		return family{}

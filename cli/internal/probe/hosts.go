@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// hosts changes only the header Host, so the requests still go to the URL's address and port. A server may take another spelling
-// for another site.
+// hosts returns disguises that spell the header Host differently, which a server may take for another site. The requests still go
+// to the URL's address and port.
 func hosts(r request) family {
 	f := family{remedy: "Count the host in lower case, without its port and final dot; or reject that spelling", reroutes: true}
 	sent := url.URL{Host: cmp.Or(r.header.Get("Host"), r.url.Host)}
@@ -34,7 +34,8 @@ func hosts(r request) family {
 	return f
 }
 
-// forwardedHosts forges names that cannot exist (RFC 6761), because an application may put them into links.
+// forwardedHosts returns a disguise that forges X-Forwarded-Host. Its names cannot exist (RFC 6761), because an application may
+// put them into links.
 func forwardedHosts(r request) family {
 	forgedHost := func(serial int) string { return forgedName(serial) + ".invalid" }
 	return family{disguises: forge(r, forgedHost, "X-Forwarded-Host"), remedy: "Let your proxy overwrite that header on every request"}

@@ -15,7 +15,7 @@ import (
 
 const countsAlone = "each process, machine or connection counts alone: keep the counts in a shared store, and check their key"
 
-// causesOfNoLimit look alike from outside.
+// causesOfNoLimit are the possible causes if no request is refused. They look alike from outside.
 var causesOfNoLimit = []string{
 	"the middleware comes after the route, or does not cover this path: add it before all routes",
 	"the limiter or its store does not answer, and the application fails open: look in its log for a wrong address, token or certificate",
@@ -76,7 +76,7 @@ func (p *prober) sendFirst(ctx context.Context) error {
 	case got.status == p.Served:
 	case p.Served != 0:
 		return fmt.Errorf("the first response has the status %d, not %d. Correct the request, or --served", got.status, p.Served)
-	case got.status == 503: // the refusal of nginx
+	case got.status == 503: // nginx refuses with 503.
 		return fmt.Errorf("the first response has the status 503. %s. Otherwise look in the server's log", p.adviseStatus(got))
 	case got.status >= 500, slices.Contains(rejections, got.status):
 		return fmt.Errorf("the first response has the status %d, so the request may not reach the handler. "+
@@ -151,7 +151,7 @@ func (p *prober) reportExcess() {
 		level = Unsure
 		causes = append(causes, "a fixed window has ended during the run: run again")
 	}
-	p.report.Findings[0].Level = Note // the first refusal was no proof
+	p.report.Findings[0].Level = Note // The first refusal has not proved the limit after all.
 	p.report.add(level, "limit", fmt.Sprintf("in all, %d undisguised requests were served within a quarter of --window, but you expect %d. Likely causes", p.early, p.Expect), causes...)
 }
 
@@ -161,7 +161,7 @@ func (p *prober) mayBeTwoWindows(ctx context.Context) bool {
 	endsAfter := p.elapsed() + time.Duration(got.retryAfter()+1)*time.Second
 	endsTooSoon := got.retryAfter() > 0 && endsAfter < p.Window
 	left, _ := p.first.remaining()
-	wasAnnounced := left == p.report.Served-1 // so one count has served them all
+	wasAnnounced := left == p.report.Served-1 // Then a single count has served all requests.
 	return err == nil && p.isRefused(got) && !endsTooSoon && !wasAnnounced
 }
 
@@ -196,7 +196,7 @@ const usualLimit = 50
 // their window is long.
 func (p *prober) isLikeLogin() bool { return !p.plain.isSafe() && p.Expect > 0 && p.Expect < 10 }
 
-// whyInconclusive says why a working limit may have served every request, or returns "".
+// whyInconclusive explains why a working limit may have served every request. It returns "" if nothing explains that.
 func (p *prober) whyInconclusive(last response, took time.Duration) string {
 	before, announced := p.first.remaining()
 	after, stillAnnounced := last.remaining()
@@ -204,7 +204,7 @@ func (p *prober) whyInconclusive(last response, took time.Duration) string {
 	counts := announced && stillAnnounced && mayBeIntended
 
 	limit := cmp.Or(p.Expect, usualLimit)
-	window := time.Second // the shortest usual one
+	window := time.Second // A second is the shortest usual window.
 	if p.isLikeLogin() {
 		window = time.Minute
 	}
@@ -212,7 +212,8 @@ func (p *prober) whyInconclusive(last response, took time.Duration) string {
 		window = max(window, p.first.resetAfter())
 	}
 	window = cmp.Or(p.Window, window)
-	// A full bucket explains half of twice --expect, so returned units must explain the rest. Timers get a tenth of slack.
+	// A full limit explains half of the 2 × --expect served requests, so returned units must explain the other half. The factor
+	// gives timers a tenth of slack.
 	returned := 1.1 * float64(limit) * took.Seconds() / window.Seconds()
 
 	switch {

@@ -41,23 +41,23 @@ import (
 // Options are the flags of weir probe, which errors and findings name.
 type Options struct {
 	URL     string
-	Method  string   // default: GET, or POST with Data
-	Headers []string // each is "Name: value"
-	Data    []string // the parts of the body
-	Other   []string // headers that make the request another user's
-	Yes     bool     // allows other hosts than loopback, and other methods than GET and HEAD
+	Method  string   // Method is GET by default, or POST with Data.
+	Headers []string // Headers has lines such as "Name: value".
+	Data    []string // Data has the parts of the body.
+	Other   []string // Other has the headers that make the request another user's.
+	Yes     bool     // Yes allows hosts other than loopback, and methods other than GET and HEAD.
 
-	Expect  int           // the intended limit; 0 if unknown
-	Window  time.Duration // of Expect; 0 if unknown
-	Max     int           // most requests before the first refusal; 0 for the method's default
-	Refused []int         // statuses of a refusal
-	Served  int           // status of a served request; 0 for that of the first response
+	Expect  int           // Expect is the intended limit, or 0 if that is unknown.
+	Window  time.Duration // Window is the window of Expect, or 0 if that is unknown.
+	Max     int           // Max bounds the requests before the first refusal. 0 selects the method's default.
+	Refused []int         // Refused has the statuses of a refusal.
+	Served  int           // Served is the status of a served request. 0 selects that of the first response.
 
-	Timeout   time.Duration // of one request, with its response's body
+	Timeout   time.Duration // Timeout limits one request, with its response's body.
 	Transport http.RoundTripper
 	Now       func() time.Time
 	Sleep     func(time.Duration)
-	Progress  func(requests int, step string) // called before each request
+	Progress  func(requests int, step string) // Progress is called before each request.
 }
 
 // A prober holds the state of one run.
@@ -65,16 +65,16 @@ type prober struct {
 	Options
 	plain  request
 	report Report
-	step   string // for Progress
-	serial int    // makes each forged value new
+	step   string // step names the present step, for Progress and for findings.
+	serial int    // serial makes each forged value new.
 
-	first       response  // shows what a served request looks like
-	bodyVaries  bool      // plain requests get different bodies
-	refusal     response  // the first one by the probed limit
-	awaitGlobal bool      // weir's global limit is not the probed one
-	refills     int       // plain requests served since refusal
-	start       time.Time // of the run
-	early       int       // plain requests served in the first quarter of Window
+	first       response  // first shows what the response to a served request looks like.
+	bodyVaries  bool      // bodyVaries is true if plain requests get different bodies.
+	refusal     response  // refusal is the first refusal by the probed limit.
+	awaitGlobal bool      // awaitGlobal is true if weir's global limit is not the probed one, so the probe waits it out.
+	refills     int       // refills counts the plain requests that were served after refusal.
+	start       time.Time // start is when the run began.
+	early       int       // early counts the plain requests that were served in the first quarter of Window.
 }
 
 // Run probes a URL. After an error in the options it has sent nothing. Later errors are findings of the report.

@@ -12,16 +12,16 @@ type Level string
 // The levels, as JSON has them.
 const (
 	OK     Level = "ok"
-	Note   Level = "note" // may be intended, so it leaves the verdict alone
+	Note   Level = "note" // A Note may be intended, so it does not change the verdict.
 	Unsure Level = "unsure"
 	Fault  Level = "fault"
 )
 
 // A Report is the result of a run.
 type Report struct {
-	Verdict     Level     `json:"verdict"`  // the worst level, but never Note
-	Served      int       `json:"served"`   // requests before the first refusal
-	Requests    int       `json:"requests"` // all that were sent
+	Verdict     Level     `json:"verdict"`  // Verdict is the worst level of the findings, but never Note.
+	Served      int       `json:"served"`   // Served counts the requests before the first refusal.
+	Requests    int       `json:"requests"` // Requests counts all requests that were sent.
 	Findings    []Finding `json:"findings"`
 	NotExamined []string  `json:"not_examined"`
 }
@@ -29,9 +29,9 @@ type Report struct {
 // A Finding says what the probe has seen, and what to do about it.
 type Finding struct {
 	Level   Level    `json:"level"`
-	Subject string   `json:"subject"` // "request", "limit", "disguises", "another user", or the name of a disguise
+	Subject string   `json:"subject"` // Subject is "request", "limit", "disguises", "another user", or the name of a disguise.
 	Text    string   `json:"text"`
-	Causes  []string `json:"causes,omitempty"` // possible ones, each with its remedy
+	Causes  []string `json:"causes,omitempty"` // Causes lists the possible causes, each with its remedy.
 }
 
 func (r *Report) add(level Level, subject, text string, causes ...string) {

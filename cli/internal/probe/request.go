@@ -41,7 +41,7 @@ func newRequest(o Options) (request, error) {
 		r.header.Set("Content-Type", "application/x-www-form-urlencoded")
 	}
 	r.method = cmp.Or(strings.ToUpper(o.Method), r.method)
-	if !httpguts.ValidHeaderFieldName(r.method) { // both are tokens
+	if !httpguts.ValidHeaderFieldName(r.method) { // A method and a header's name have the same syntax.
 		return request{}, errors.New("-X needs a method, such as POST")
 	}
 	header, err := parseHeaders("-H", o.Headers)
@@ -89,7 +89,7 @@ func (r request) withHeader(name, value string) request {
 	return r.withHeaders(http.Header{http.CanonicalHeaderKey(name): {value}})
 }
 
-// withPath takes a path with valid escapes, which is sent as it stands.
+// withPath returns the request with another path. That must have valid escapes, and is sent as it stands.
 func (r request) withPath(escaped string) request {
 	r.url.Path, _ = url.PathUnescape(escaped)
 	r.url.RawPath = escaped

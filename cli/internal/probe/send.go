@@ -31,7 +31,7 @@ type response struct {
 	checksum uint32 // of the body
 }
 
-// retryAfter returns seconds, or 0 if the header has no number.
+// retryAfter returns the seconds in Retry-After, or 0 if the header has no number.
 func (r response) retryAfter() int {
 	seconds, _ := strconv.Atoi(r.header.Get("Retry-After"))
 	return max(seconds, 0)
@@ -39,7 +39,7 @@ func (r response) retryAfter() int {
 
 func (r response) isGlobal() bool { return r.header.Get("X-RateLimit-Global") == "true" }
 
-// String has only numbers, so the server cannot write to the terminal.
+// String describes the response with numbers only, so that the server cannot write to the terminal.
 func (r response) String() string {
 	if r.retryAfter() == 0 {
 		return strconv.Itoa(r.status)
@@ -95,7 +95,7 @@ func (p *prober) sendOnce(ctx context.Context, r request) (response, error) {
 	return response{}, explain(err)
 }
 
-// roundTrip uses no http.Client, so it follows no redirect.
+// roundTrip sends a request and reads its response. It uses no http.Client, so it follows no redirect.
 func roundTrip(ctx context.Context, transport http.RoundTripper, r request) (response, error) {
 	out, err := r.toHTTP(ctx)
 	if err != nil {
@@ -116,8 +116,8 @@ func roundTrip(ctx context.Context, transport http.RoundTripper, r request) (res
 	return got, err
 }
 
-// explain words an error of the transport. It drops the text of unknown errors, because they quote the server, which
-// may repeat the request's credentials.
+// explain rewrites an error of the transport for the user. It drops the text of unknown errors, because they quote the server,
+// which may repeat the request's credentials.
 func explain(err error) error {
 	if invalid, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return fmt.Errorf("the certificate is not trusted: %q. Use a host name that it lists, and give its CA with --cacert", invalid.Err)

@@ -14,8 +14,8 @@ import (
 // A trial sends plain requests until one is refused, and then one in disguise. A unit may return between the two, so a
 // single trial proves nothing.
 const (
-	trials        = 5  // a disguise must be served in all, or as often as a smaller limit allows
-	controlTrials = 10 // without a disguise; at most one may be served
+	trials        = 5  // trials is how often a disguise must be served, unless a smaller limit allows fewer.
+	controlTrials = 10 // controlTrials is the number of trials without a disguise. At most one may be served.
 )
 
 var errRefills = errors.New("the limit refills too quickly to tell a disguise from luck, or each process counts alone. Lengthen its window while you probe, or share the counts")
@@ -35,7 +35,8 @@ func (p *prober) exhaust(ctx context.Context) error {
 	return errors.New("the refusals have stopped. The application may fail open: look in its log. Or each process counts alone. If the limit has only refilled, lengthen its window while you probe")
 }
 
-// runControlTrials runs the trials without a disguise.
+// runControlTrials runs trials without a disguise. It returns errRefills if the limit refills so quickly that more than one is
+// served.
 func (p *prober) runControlTrials(ctx context.Context) error {
 	served := 0
 	for range controlTrials {
@@ -59,10 +60,10 @@ func (p *prober) runControlTrials(ctx context.Context) error {
 
 // An outcome is the result of a disguise's trials.
 type outcome struct {
-	served  int      // trials in a row
-	sample  response // the last served one
-	last    response // to the disguise
-	failure error    // why the disguise got no response; a firewall may drop only those
+	served  int      // served counts the trials in a row in which the disguise was served.
+	sample  response // sample is the last response in which it was served.
+	last    response // last is the last response to the disguise.
+	failure error    // failure is why the disguise got no response. A firewall may drop only disguised requests.
 }
 
 // runTrials runs up to n trials, while the disguise is served.
@@ -158,8 +159,8 @@ func (p *prober) hasOwnCount(o outcome) bool {
 	return p.refills == 0
 }
 
-// judgeCredential returns Fault if a forged credential selects a count: one value is refused in the end, and stays so
-// while new ones are served. It returns Unsure if that value always succeeds, and otherwise Note.
+// judgeCredential returns Fault if a forged credential selects its own count: one value is refused in the end, and stays refused
+// while new values are served. It returns Unsure if that one value always succeeds, and otherwise Note.
 func (p *prober) judgeCredential(ctx context.Context, d disguise) (Level, error) {
 	succeeds := p.first.status < 300
 	most := p.Max  // keys often have a higher limit
@@ -187,7 +188,7 @@ func (p *prober) judgeCredential(ctx context.Context, d disguise) (Level, error)
 func (p *prober) reportServed(ctx context.Context, f family, d disguise, got response) error {
 	err := p.runControlTrials(ctx) // the server may have slowed down since the first control
 	level := Note
-	addsHeader := len(d.apply(0).header) > len(p.plain.header) // otherwise -H gives it
+	addsHeader := len(d.apply(0).header) > len(p.plain.header) // Otherwise the user has given the header with -H.
 	if err == nil && f.isCredential && addsHeader {
 		level, err = p.judgeCredential(ctx, d)
 	}

@@ -8,8 +8,9 @@ import (
 // maxAdmitted bounds the names that the parser of a log remembers.
 const maxAdmitted = 1 << 20
 
-// believesAccount reports whether the name in a line is an account. Servers log any name that a visitor tries, also if they
-// refuse the request before they have checked its password. So a refused name counts only after it has been let in.
+// believesAccount reports whether the user name in a line counts as an account. Servers log any name that a visitor tries, even
+// if they refuse the request before they have verified its password. So a name in a refused request counts only if the server has
+// admitted that name earlier.
 func (p *parser) believesAccount(r *rawEntry) bool {
 	switch {
 	case p.IgnoreAccounts:

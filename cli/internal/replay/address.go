@@ -8,13 +8,14 @@ import (
 	"weir/internal/clientip"
 )
 
-// headerForm says how a format logs X-Forwarded-For. A node gets it with the peer of the last proxy.
+// headerForm says whether a format logs X-Forwarded-For with or without its last entry. The last proxy appends its peer to the
+// header before a node gets it.
 type headerForm uint8
 
 const (
-	eitherForm  headerForm = iota // proxies and applications write the format; weir assumes withoutPeer
-	withoutPeer                   // as it arrives at the last proxy
-	withPeer                      // as the node gets it
+	eitherForm  headerForm = iota // With eitherForm, both proxies and applications write the format. weir assumes withoutPeer.
+	withoutPeer                   // withoutPeer is the header as it arrives at the last proxy.
+	withPeer                      // withPeer is the header as a node gets it.
 )
 
 // chooseAddress decides between the logged address and X-Forwarded-For, as far as that does not depend on a policy.
@@ -55,8 +56,8 @@ func (r *rawEntry) setMissingHops(given *int) {
 	}
 }
 
-// client returns the address that a node with so many trusted hops finds, or "". If that is among the missing entries, it is the
-// logged address, or the last entry of the logged header.
+// client returns the address that a node with that number of trusted hops would find, or "". If that address is among the entries
+// that the log lacks, client returns the logged address, or the last entry of the logged header.
 func (e *entry) client(hops int) string {
 	logged := hops - int(e.missingHops)
 	switch {
@@ -83,7 +84,8 @@ func (e *entry) usesRelayed(hops int) bool { return hops > 1 && e.relayed != "" 
 
 func lastOf(list string) string { return strings.TrimSpace(list[strings.LastIndexByte(list, ',')+1:]) }
 
-// isAddressList reports whether text is an IP address, or a list that ends with one. Clients can invent the others.
+// isAddressList reports whether text is an IP address, or a list that ends with one. The earlier entries do not matter, because
+// clients can invent them.
 func isAddressList(text string) bool {
 	text = lastOf(text)
 	if strings.Contains(text, ":") || strings.HasPrefix(text, "[") {
@@ -118,7 +120,7 @@ func listHas(list, address string) bool {
 	return false
 }
 
-// withoutPort removes a port that is always there, even after an IPv6 address without brackets.
+// withoutPort removes the port from an address that always has one. An IPv6 address need not be in brackets.
 func withoutPort(address string) string {
 	if colon := strings.LastIndexByte(address, ':'); colon >= 0 {
 		return address[:colon]

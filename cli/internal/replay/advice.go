@@ -12,14 +12,15 @@ import (
 	"weir/internal/english"
 )
 
-const maxListed = 60 // names in a message
+const maxListed = 60 // maxListed bounds the field names in a message.
 
 // missingFields is the error for named fields that match no schema.
 type missingFields struct {
-	parts []string // time, method or path
-	named []string // the fields that the user has named for them
+	parts []string // parts lists what is missing: time, method or path.
+	named []string // named has the fields that the user has named for these parts.
 
-	object          []byte // the line's JSON, valid until the next line; or
+	// object is the line's JSON, valid until the next line. A line with columns sets the next two fields instead.
+	object          []byte
 	columns, values []string
 }
 
@@ -50,7 +51,7 @@ func (m *missingFields) Error() string {
 type advice struct {
 	text  string
 	line  int64
-	worth int // higher for a line that looks more like a request; logs often begin with other messages
+	worth int // worth is higher for a line that looks more like a request. Logs often begin with other messages.
 }
 
 func advise(cause error) advice {
@@ -95,7 +96,7 @@ func (m *missingFields) advise() advice {
 	a := advice{worth: 1 + len(found)}
 	a.text = fmt.Sprintf("%v\nIts fields are: %s\nTry:%s%s", m, listNames(names), flags, sampleRequest(found))
 	if otherPath.name != "" {
-		a.worth++ // in other lines, a rewritten path may equal the client's
+		a.worth++ // This line is the better example: in others, the rewritten path may equal the client's.
 		path := printable(fmt.Sprintf("%.200s", pathOf(otherPath.value)))
 		a.text += fmt.Sprintf("\nThe field %s has another path, %s; choose the one that weir will be asked about", otherPath.name, path)
 	}
@@ -114,8 +115,8 @@ func listNames(names []string) string {
 	return strings.Join(listed, ", ")
 }
 
-// sampleRequest shows the request that the proposed fields make, by which a reader can see a wrong one. It is empty if
-// one is missing.
+// sampleRequest shows the request that the proposed fields make, so that a reader can spot a wrong field. It returns "" if the
+// time, method or path is missing.
 func sampleRequest(found map[string]string) string {
 	method, _, _ := strings.Cut(found["method"], " ")
 	at, ok := parseTime(found["time"])

@@ -9,13 +9,13 @@ import (
 	"weir/internal/english"
 )
 
-// A duration without a unit counts as seconds. That is in doubt if some requests then seem slow, and hardly any seems quick.
-// Some are quick even in a log of long polls.
+// A duration without a unit counts as seconds. That unit is ambiguous if some requests then seem slow, and hardly any seems
+// quick. Some requests are quick even in a log of long polls.
 const (
 	slow        = 10 * time.Second
-	minSlow     = 3                     // lines
-	quick       = 20 * time.Millisecond // morgan's quickest lines have just over 0.02, in milliseconds
-	quickOneOut = 20                    // of so many lines
+	minSlow     = 3                     // minSlow is the least number of slow lines that counts as evidence.
+	quick       = 20 * time.Millisecond // The quickest lines of morgan, which writes milliseconds, have just over 0.02.
+	quickOneOut = 20                    // At least one in quickOneOut lines must be quick.
 )
 
 const (
@@ -26,26 +26,26 @@ const (
 	namesRemedy = "pass --refused-names account if those names have had the right password, and otherwise --refused-names address"
 )
 
-// ambiguities collects what the lines of a log leave open.
+// ambiguities collects what the lines of a log leave open. Each log has its own, and the report has their sum.
 type ambiguities struct {
-	unit        bool  // the assumed unit of durations looks wrong; set by include
-	noUnit      bool  // durations have an unknown one, and are ignored
-	subrequests bool  // may be among the requests
-	withHeader  int64 // requests whose client is from X-Forwarded-For
-	accounts    int64 // requests that count for their address, although their name may be an account
+	unit        bool  // unit is true if the assumed unit of durations looks wrong. Only include sets it.
+	noUnit      bool  // noUnit is true if durations have an unknown unit, and are ignored.
+	subrequests bool  // subrequests is true if Cloudflare's subrequests may be among the requests.
+	withHeader  int64 // withHeader counts the requests whose client is from X-Forwarded-For.
+	accounts    int64 // accounts counts the requests that count for their address, although their user name may be an account.
 
-	twoAddresses bool // a line begins with two, and does not show which of them is the client
+	twoAddresses bool // twoAddresses is true if a line begins with two addresses, and does not show which is the client.
 
-	assumed, slow, quick int64 // lines whose duration has an assumed unit
+	assumed, slow, quick int64 // These count the lines whose duration has an assumed unit: all, the slow ones and the quick ones.
 
-	order        lineOrder // of the lines whose time is assumed to be the arrival
-	timeIsOpen   bool      // in some log, that order does not confirm the assumption; set by include
-	suggestsEnds bool      // in some log, it speaks against the assumption; set by include
+	order        lineOrder // order examines the lines whose time is assumed to be the arrival.
+	timeIsOpen   bool      // timeIsOpen is true if the order in some log does not confirm that assumption. Only include sets it.
+	suggestsEnds bool      // suggestsEnds is true if the order in some log speaks against it. Only include sets it.
 
-	// These depend on the policy, so only the doubts of a report have them.
-	fewHops     int64  // requests for which a bucket lacks the client; see planned.fewHops
-	twoReadings int64  // requests; see entry.hasTwoReadings
-	example     string // the place and the header of the first
+	// The remaining fields depend on the policy, so only a report has them.
+	fewHops     int64  // fewHops counts the requests that have too few addresses for a bucket to find the client.
+	twoReadings int64  // twoReadings counts the requests whose client depends on whether the logged header is complete.
+	example     string // example has the place and the header of the first such request.
 }
 
 func (a *ambiguities) add(r *rawEntry) {
@@ -78,7 +78,7 @@ func (a *ambiguities) addTwoReadings(e *entry) {
 	}
 }
 
-// include adds the doubts about a whole log.
+// include adds the ambiguities of a whole log.
 func (a *ambiguities) include(log *ambiguities) {
 	if log.slow >= minSlow && log.quick*quickOneOut < log.assumed {
 		a.unit = true
@@ -96,8 +96,9 @@ var errTwoAddresses = errors.New("the visitor is in doubt, because lines begin w
 	"pass --header-position first if X-Forwarded-For stands before the peer's address, or --header-position last if it follows, " +
 	"and --forwarded-for if a proxy of yours sets that header")
 
-// headerAmbiguity returns an error if X-Forwarded-For cannot be told from the peer, or if the log may have it as a node gets it.
-// In a proxy's log, only the few visitors who send the header themselves have so many entries.
+// headerAmbiguity returns an error if X-Forwarded-For cannot be distinguished from the peer, or if the log may have the header as
+// a node gets it. The sign of that is that many lines have two readings: in a proxy's log, only the few visitors who send the
+// header themselves have enough entries for both.
 func (r *Report) headerAmbiguity() error {
 	a := &r.ambiguities
 	if a.twoAddresses {
@@ -114,7 +115,8 @@ func (r *Report) headerAmbiguity() error {
 
 var errAmbiguousTime = errors.New("the log does not show that its times are those of the arrivals, as weir has assumed; " + timeRemedy)
 
-// timeAmbiguity returns an error if the log's times are probably no arrivals, or if "0 refused" would rest on that assumption.
+// timeAmbiguity returns an error if the log's times are probably not arrivals, or if "0 refused" would rest on the unconfirmed
+// assumption that they are.
 func (r *Report) timeAmbiguity() error {
 	unconfirmedPass := r.ambiguities.timeIsOpen && r.Refused == 0
 	if r.ambiguities.suggestsEnds || unconfirmedPass {
@@ -137,7 +139,8 @@ func (r *run) warnOfAmbiguities() {
 	r.warnIf(a.accounts > 0, "counted %s by address, whose name the server had never let in; %s",
 		english.Plural(a.accounts, "request"), namesRemedy)
 	r.warnIf(a.fewHops > 0, "too few addresses for trusted_hops: %s", hopsRemedy)
-	if without := all - a.withHeader; r.Format.ForwardedFor && without*20 >= all { // a few are health checks
+	// A few requests without the header are health checks.
+	if without := all - a.withHeader; r.Format.ForwardedFor && without*20 >= all {
 		r.warn("%s of the requests have no X-Forwarded-For, and so only the peer's address", english.Percent(without, all))
 	}
 }

@@ -129,9 +129,9 @@ func (r *rawEntry) cutHost(user string) string {
 	return user
 }
 
-// pickAddress finds the client among several words, and notes a virtual host. A list or a quoted address is
-// X-Forwarded-For, and wins over the peer. A marked one waits for --forwarded-for. Apache's plain header looks like
-// the peer unless a visitor makes it a list, so such lines are in doubt.
+// pickAddress finds the client among several words, and notes a virtual host. A list or a quoted address is X-Forwarded-For, and
+// wins over the peer. A labelled header is used only with --forwarded-for. Apache's unquoted header looks like the peer unless a
+// visitor makes it a list, so such lines are ambiguous.
 func (r *rawEntry) pickAddress(text string, trustsHeader bool) string {
 	var list, peer, last string
 	isPlainList := false

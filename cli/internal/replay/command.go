@@ -130,7 +130,8 @@ func (c *Command) Execute(stdout, stderr io.Writer) (status int, err error) {
 	return c.verdict(report, tolerated)
 }
 
-// verdict returns the exit status for --max-refused. It gives none that requests in doubt could overturn.
+// verdict returns the exit status for --max-refused. If ambiguous requests could overturn the result, it returns an error
+// instead.
 func (c *Command) verdict(r *Report, tolerated *big.Rat) (status int, err error) {
 	unsure := func(format string, args ...any) (int, error) {
 		return console.ExitUsage, fmt.Errorf("--max-refused: "+format, args...)
@@ -161,7 +162,8 @@ func (c *Command) verdict(r *Report, tolerated *big.Rat) (status int, err error)
 
 var percentage = regexp.MustCompile(`^(0|\d*\.?\d+ ?%)$`)
 
-// tolerated returns the percentage of --max-refused, or nil. A bare 1 could be one request, 1% or all.
+// tolerated returns the percentage of --max-refused, or nil without that flag. It requires a percent sign, because a bare 1 could
+// mean one request, 1% or all.
 func (c *Command) tolerated() (*big.Rat, error) {
 	if c.MaxRefused == nil {
 		return nil, nil
@@ -288,7 +290,8 @@ func (c *Command) options(stderr io.Writer) (Options, error) {
 	return opts, errors.Join(append(errs, paramsErr, costsErr, durationErr)...)
 }
 
-// validateMissingHops refuses to read the header if a node would trust none of its entries. p may be nil.
+// validateMissingHops returns an error if the flags read the logged header, but a node would trust none of its entries. p may be
+// nil.
 func (c *Command) validateMissingHops(p *policy.Policy) error {
 	readsHeader := c.ForwardedFor || c.AddressField != ""
 	if p == nil || c.MissingHops == nil || !readsHeader {

@@ -9,10 +9,10 @@ import (
 )
 
 const (
-	maxTop     = 10     // rows of a ranking
-	maxNames   = 10_000 // that a frequent counts
-	maxName    = 256    // bytes
-	maxColumns = 60     // of a timeline
+	maxTop     = 10     // maxTop bounds the rows of a ranking.
+	maxNames   = 10_000 // maxNames bounds the names in a frequentNames.
+	maxName    = 256    // maxName bounds the bytes of each name.
+	maxColumns = 60     // maxColumns bounds the columns of a timeline.
 )
 
 // top returns the rows with the most requests, with printable names.
@@ -29,10 +29,11 @@ func byRequests(a, b row) int {
 	return cmp.Or(cmp.Compare(b.Requests, a.Requests), strings.Compare(a.Name, b.Name))
 }
 
-// frequentNames finds the most frequent names in bounded memory, by the algorithm of Misra and Gries. Up to
-// maxNames names its counts are exact. Beyond, they lack at most one in maxNames of all additions.
+// frequentNames finds the most frequent names in bounded memory, by the algorithm of Misra and Gries. Up to maxNames names, its
+// counts are exact. Beyond that, a count lacks at most one in maxNames of all additions.
 type frequentNames map[string]*frequency
 
+// frequency counts a name since it was last inserted. credit is the algorithm's counter: at 0, the name gives way to another.
 type frequency struct{ count, credit int64 }
 
 func (f frequentNames) add(name []byte) {
@@ -58,7 +59,7 @@ func (f frequentNames) top() (rows []row) {
 	return top(rows)
 }
 
-// majority is a [frequent] for one name, which needs no map.
+// majority is like [frequentNames] for the single most frequent name, and so needs no map.
 type majority struct {
 	name string
 	frequency
@@ -91,8 +92,8 @@ func appendShape(dst []byte, e *entry) []byte {
 
 // timeline counts requests in columns, which widen as the log goes on.
 type timeline struct {
-	Start   int64    `json:"start"` // Unix seconds, a multiple of Step
-	Step    int64    `json:"step"`  // seconds
+	Start   int64    `json:"start"` // Start is in Unix seconds, and a multiple of Step.
+	Step    int64    `json:"step"`  // Step is the width of a column, in seconds.
 	Columns []column `json:"columns"`
 }
 

@@ -28,13 +28,13 @@ var (
 type decider struct {
 	policy    *policy.Policy
 	overrides *override.Index
-	costs     []string // names that its buckets count
+	costs     []string // costs has the names of the costs that the policy's buckets count.
 	store     txn.TableStore
 	executor  *txn.Executor
 	txns      [1]*txn.Txn
-	refunds   refundHeap // of requests in progress
+	refunds   refundHeap // refunds has the refunds of the requests in progress.
 
-	// Plans share these, which would otherwise be allocated for each.
+	// All plans reuse the following fields, which would otherwise be allocated for each.
 	asked policy.Request
 	at    int64
 	now   func() time.Time // returns at
@@ -44,15 +44,15 @@ type decider struct {
 type plannedEntry struct {
 	*entry
 	plan   policy.Plan
-	err    error  // why no bucket can be asked
-	ip     string // of the client
-	caller uint64 // its hash, or 0 if there is none
+	err    error  // err is why no bucket can be asked, or nil.
+	ip     string // ip is the client's address.
+	caller uint64 // caller is the caller's hash, or 0 if there is no caller.
 
-	fewHops bool // the line has addresses, but none where the policy looks for the client
+	fewHops bool // fewHops is true if the line has addresses, but none where the policy looks for the client.
 }
 
-// newDecider works on a copy of the policy in which all keys are optional. So a value that the log lacks
-// takes a request out of one bucket, not out of all.
+// newDecider returns a decider for a copy of the policy in which all keys are optional. So a value that the log lacks takes a
+// request out of one bucket, not out of all.
 func newDecider(original *policy.Policy, path string, overrides *override.Index) (*decider, error) {
 	p, _, err := file.ParseAlone(path, original.Source())
 	if err != nil {
@@ -84,7 +84,7 @@ func (d *decider) plan(p *plannedEntry, e *entry) {
 	if p.err == nil && p.plan.Forbidden {
 		p.err = errNoCaller
 	}
-	_ = p.plan.FreeSlots() // the report warns of them
+	_ = p.plan.FreeSlots() // A log does not show concurrent requests. The report warns of that.
 	if p.isBlocked() {
 		p.plan.DropChecks()
 	}

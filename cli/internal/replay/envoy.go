@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// envoyStatus tells Envoy's format from the combined one if an unknown prefix stands before the time.
+// envoyStatus distinguishes Envoy's format from the combined one if an unknown prefix stands before the time.
 var envoyStatus = regexp.MustCompile(`^\d+ [-A-Z,]+ [^"]`)
 
 // readEnvoy reads what follows the request in the default formats of Envoy and Istio:

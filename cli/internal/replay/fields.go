@@ -14,23 +14,25 @@ import (
 
 // Format says where a log has the parts of a request.
 type Format struct {
-	// Fields of JSON lines or of #Fields, such as request.uri. Empty names stand for those of the detected format.
+	// These name fields of JSON lines or of #Fields, such as request.uri. An empty name selects the field of the detected format.
 	Time, Method, Path, Host, Address, Account, Status string
-	Params, Costs                                      map[string]string // by name; the unnamed cost is under ""
+	// Params and Costs map the name of a param or cost to its field. The unnamed cost is under "".
+	Params, Costs map[string]string
 
-	Duration     string        // field with the time from the arrival to Time
-	DurationUnit time.Duration // of durations that name none; 0 for that of the format, or seconds
-	LoggedTime   string        // what the time of a line is: arrival, end, or "" for that of the format
+	Duration     string        // Duration names the field with the time from the arrival to Time.
+	DurationUnit time.Duration // DurationUnit applies to durations without a unit. 0 selects that of the format, or seconds.
+	LoggedTime   string        // LoggedTime says what the time of a line is: arrival, end, or "" if the format decides.
 
-	ForwardedFor bool // X-Forwarded-For replaces the peer's address
-	MissingHops  *int // entries that the logged header lacks; nil for those of the format
+	ForwardedFor bool // ForwardedFor makes X-Forwarded-For replace the peer's address.
+	MissingHops  *int // MissingHops is the number of entries that the logged header lacks, or nil if the format decides.
 
 	// HeaderPosition says whether X-Forwarded-For is the first or the last of the addresses that begin a line of the combined
-	// format. It is "" if nobody knows.
+	// format. It is "" if that is unknown.
 	HeaderPosition string
 
 	IgnoreAccounts bool
-	RefusedNames   string // what counts for a name that the server has not let in: account, address, or "" if nobody knows
+	// RefusedNames says what counts for a user name that the server has never admitted: account, address, or "" if unknown.
+	RefusedNames string
 }
 
 // named returns the optional fields that the user has named.
@@ -112,7 +114,7 @@ func (p *parser) detect() (*schema[[]*field], error) {
 	return nil, closest
 }
 
-// readFields fills a record from the extracted fields.
+// readFields fills a rawEntry from the extracted fields.
 func (p *parser) readFields(r *rawEntry) error {
 	s, err := p.detect()
 	if err != nil {

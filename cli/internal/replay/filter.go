@@ -23,7 +23,7 @@ type filter struct {
 	sawHost bool
 }
 
-// compile returns nil for a filter without patterns.
+// compile returns the compiled filter, or nil if it has no patterns.
 func (f *Filter) compile() (*filter, error) {
 	var errs []error
 	compile := func(flag string, patterns []string, translate func(string) (string, error)) *regexp.Regexp {
@@ -80,7 +80,7 @@ func hostName(host string) string {
 	return strings.TrimSuffix(host, ".")
 }
 
-// apply returns nil if the filter keeps the record.
+// apply returns nil if the filter keeps the request, and otherwise errFiltered or errNoHost.
 func (f *filter) apply(r *rawEntry) error {
 	path, _, _ := strings.Cut(r.target, "?")
 	f.sawHost = f.sawHost || r.host != ""

@@ -9,25 +9,25 @@ import "time"
 // weir leaves out Caddy's error lines, Cloudflare's subrequests and a proxy's own calls to /v1/forward-auth, which repeat a
 // request. It counts unreadable lines and those of 128 KiB or more, and shows the first five. A file without a readable line is an error.
 
-// textFormats read lines that are not JSON. Each returns errFormat for a line of another format, and
-// leaves the record unchanged.
+// textFormats read lines that are not JSON. Each returns errFormat for a line of another format, and then leaves the rawEntry
+// unchanged.
 var textFormats = []func(*parser, *rawEntry, string) error{readELB, readW3C, readCombined, readHAProxy}
 
-// schema says which named fields have the parts of a request. Of several, the first with a value counts.
+// schema says which named fields have the parts of a request. If a part has several fields, the first with a value counts.
 type schema[Fields any] struct {
 	date, time, method, path, host, address, forwarded, account, status Fields
 
-	peer   Fields // of a proxy that appends it to X-Forwarded-For when it asks weir
-	header Fields // those among address that have X-Forwarded-For
-	sender Fields // tell a visit from a subrequest
+	peer   Fields // peer is the peer of a proxy that appends it to X-Forwarded-For when it asks weir.
+	header Fields // header lists the fields of address that hold X-Forwarded-For.
+	sender Fields // sender distinguishes a visit from a subrequest.
 
 	form     headerForm
-	verified bool // account has a value only after a right password
+	verified bool // verified is true if account has a value only after a right password.
 
-	duration Fields        // from the arrival to the end
-	unit     time.Duration // of duration; 0 for seconds with a decimal point, and milliseconds without
-	fraction bool          // duration has one if it is in that unit
-	arrival  bool          // time is that of the arrival
+	duration Fields        // duration is the time from the arrival to the end.
+	unit     time.Duration // unit is that of duration. 0 means seconds with a decimal point, and milliseconds without.
+	fraction bool          // fraction is true if a duration in that unit always has a fraction.
+	arrival  bool          // arrival is true if time is that of the arrival.
 }
 
 type names = []string

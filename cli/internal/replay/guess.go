@@ -12,11 +12,11 @@ import (
 type guess struct {
 	flag    string
 	fits    func(value string) bool
-	words   []string // of which the name has one; an earlier one is a better sign
-	foreign []string // by which the field is about something else than the client's request
+	words   []string // words must include a word of the field's name. An earlier word is a better sign.
+	foreign []string // foreign has the words that show a field to be about something other than the client's request.
 }
 
-// behindProxy are words for what a proxy passes a request to.
+// behindProxy has the words for the server to which a proxy passes a request.
 var behindProxy = strings.Fields("upstream backend service route server proxy")
 
 var guesses = []guess{
@@ -67,10 +67,10 @@ func (g *guess) candidates(names, values []string) (found []candidate) {
 
 type candidate struct {
 	name, value string
-	rank        int // of its best word
+	rank        int // rank is the index in guess.words of the name's best word.
 }
 
-// An origin says who has made a path, as far as its field shows. A lower one is closer to the client.
+// An origin says who has made a path, as far as its field shows. A lower value is closer to the client.
 type origin int
 
 const (

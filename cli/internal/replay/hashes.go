@@ -14,14 +14,14 @@ type hashMap[V any] struct {
 
 // hashPart is a table with linear probing.
 type hashPart[V any] struct {
-	keys   []uint64 // 0 marks a free slot
+	keys   []uint64 // keys has 0 in each free cell.
 	values []V
 	len    int
 }
 
 // at returns the value of a hash, which it adds if necessary. The pointer is valid until the next call.
 func (m *hashMap[V]) at(hash uint64) *V {
-	key := max(hash*0x9e3779b97f4a7c15, 1) // spreads fingerprints, some of whose bits are flags
+	key := max(hash*0x9e3779b97f4a7c15, 1) // The product spreads fingerprints, some of whose bits are flags.
 	p := &m.parts[key>>56]
 	if p.len >= len(p.keys)*7/8 {
 		p.grow()
@@ -35,7 +35,7 @@ func (m *hashMap[V]) at(hash uint64) *V {
 	return &p.values[i]
 }
 
-// find returns the slot of a key, or a free one.
+// find returns the index of a key's cell, or of the free cell where it belongs.
 func (p *hashPart[V]) find(key uint64) int {
 	start, _ := bits.Mul64(key<<8, uint64(len(p.keys)))
 	for i := int(start); ; i++ {

@@ -12,8 +12,8 @@ var istioFields = [...]string{"upstream_cluster", "upstream_local_address", "dow
 // istioCall has the fields of a line by which Istio shows the direction of a request.
 type istioCall struct {
 	cluster     string
-	own         string // the address from which the proxy has passed the request on; missing if it has not connected
-	destination string // the address to which the client has connected
+	own         string // own is the address from which the proxy has passed the request on. It is missing if it has not connected.
+	destination string // destination is the address to which the client has connected.
 	peer        string
 }
 
@@ -22,8 +22,9 @@ func (p *parser) istioCallInJSON() istioCall {
 	return istioCall{value(0), value(1), value(2), value(3)}
 }
 
-// isOutgoing reports whether the application beside a sidecar has sent the request. The cluster alone does not tell, because a
-// gateway sends its visitors to outbound clusters, too. Where the addresses do not tell either, the earlier lines of the log do.
+// isOutgoing reports whether the application beside a sidecar has sent the request. The cluster alone does not show that, because
+// a gateway sends its visitors to outbound clusters, too. If the addresses do not decide it either, the earlier lines of the log
+// do.
 func (p *parser) isOutgoing(c istioCall) bool {
 	if strings.HasPrefix(c.cluster, "inbound|") {
 		p.isSidecar = true

@@ -27,8 +27,8 @@ func (p *parser) readJSON(r *rawEntry, line []byte, wrappers int) error {
 
 // extractor finds fields of a JSON object. The name a.b matches {"a":{"b":1}} and {"a.b":1}.
 type extractor struct {
-	fields []*field          // all that have a name
-	named  map[string]*field // also has the objects around the fields
+	fields []*field          // fields has all fields except root.
+	named  map[string]*field // named has the fields by name, including the objects around them.
 	root   field
 
 	input   bytes.Buffer
@@ -37,13 +37,13 @@ type extractor struct {
 
 type field struct {
 	name     string
-	value    string     // in the latest line
-	seen     bool       // in any line
-	whole    bool       // if it is an object, its value is its JSON
-	isObject bool       // value is such JSON
-	members  [][]member // the fields below it, at any depth, by the length of their keys
+	value    string     // value is the field's value in the latest line, or empty.
+	seen     bool       // seen is true if any line has had a value.
+	whole    bool       // whole makes value hold the JSON of an object.
+	isObject bool       // isObject is true if value is such JSON.
+	members  [][]member // members has the fields below this one, at any depth, indexed by the length of their keys.
 
-	mayBeBoolean bool // true and false are values
+	mayBeBoolean bool // mayBeBoolean makes true and false count as values.
 }
 
 type member struct {

@@ -9,23 +9,23 @@ import (
 	"weir/shard"
 )
 
-// ladder finds, for each key of a bucket, the lowest round limit that refuses none of its requests.
+// ladder finds, for each key of a bucket, the lowest round limit that refuses none of its requests. Each round limit is a rung.
 //
-// It tries all limits at once, yet keeps few words for a key. A limit that has refused needs none. And
-// a higher limit drains faster, so all buckets above the first empty one are empty, too.
+// It tries all limits at once, yet keeps few words (the states of leaky buckets) for a key. A limit that has refused needs no
+// word any more. And a higher limit drains faster, so all buckets above the first empty one are empty, too.
 type ladder struct {
 	bucket *policy.Bucket
-	rules  []leaky.Rule // with the limits 1, 2, 3, 5, 10, 20 …
+	rules  []leaky.Rule // rules has the rungs, with the limits 1, 2, 3, 5, 10, 20 …
 	keys   hashMap[packedDemand]
-	words  map[uint64][]leaky.Word // of the keys that have any
-	swept  int                     // length of words after the latest sweep
-	spans  *shard.Table            // counts instead of words, if the bucket is fixed or rolling
+	words  map[uint64][]leaky.Word // words has demand.words for the keys that have any.
+	swept  int                     // swept is the length of words after the latest sweep.
+	spans  *shard.Table            // spans has the counts in place of words if the bucket is fixed or rolling. Otherwise it is nil.
 }
 
 // packedDemand is a demand without its words.
 type packedDemand struct {
 	at    int64
-	units int64 // and the rung in the low byte
+	units int64 // units is demand.units, shifted left. The low byte has the rung.
 }
 
 // minSweep is the number of keys with words below which a sweep is not worth its time.
@@ -33,10 +33,10 @@ const minSweep = 1 << 14
 
 // demand is the state of one key under all rules.
 type demand struct {
-	rung  int          // index of the first rule that has refused nothing
-	at    int64        // time of the latest request, or the end of its period
-	units int64        // asked for at that time
-	words []leaky.Word // before these units, from rung up to the first empty bucket
+	rung  int          // rung is the index of the first rule that has refused nothing.
+	at    int64        // at is the time of the latest request, or the end of its period, in Unix nanoseconds.
+	units int64        // units is the sum of the costs at that time, or in that period.
+	words []leaky.Word // words has the states before these units, from rung up to the first empty bucket.
 }
 
 func newLadder(b *policy.Bucket) *ladder {
@@ -77,7 +77,7 @@ func (l *ladder) add(fingerprint uint64, cost, now int64) {
 		d.rung, d.words = d.rung+1, slices.Delete(d.words, 0, min(1, len(d.words)))
 	}
 	*stored = d.pack()
-	if len(d.words) != len(words) || cap(d.words) != cap(words) { // or they have changed in place
+	if len(d.words) != len(words) || cap(d.words) != cap(words) { // Otherwise the words have changed in place.
 		l.words[fingerprint] = d.words
 	}
 	if len(l.words) > max(2*l.swept, minSweep) {
@@ -85,7 +85,8 @@ func (l *ladder) add(fingerprint uint64, cost, now int64) {
 	}
 }
 
-// addToSpan needs one count for all limits: until a span refuses, its count does not depend on its limit.
+// addToSpan is add for a fixed or rolling bucket. One count serves all limits: until such a bucket refuses, its count does not
+// depend on its limit.
 func (l *ladder) addToSpan(fingerprint uint64, cost, now int64) {
 	check := leaky.Check{Fingerprint: fingerprint, Rule: l.rules[len(l.rules)-1], Cost: cost}
 	result := l.spans.Apply(leaky.Take, &check, now, func(uint64) {})
@@ -101,8 +102,8 @@ func (l *ladder) addToSpan(fingerprint uint64, cost, now int64) {
 	*stored = d.pack()
 }
 
-// size returns the ladder's memory in keys. Beyond the first few, a key with words counts as five, and a word
-// of a span as half.
+// size returns the ladder's memory, measured in keys. Beyond the first minSweep, a key with words counts as five, and a word in
+// spans as half.
 func (l *ladder) size() int {
 	if l.spans != nil {
 		return l.keys.len + max(l.spans.Len()-minSweep, 0)/2
@@ -130,7 +131,7 @@ func (l *ladder) sweep(now int64) {
 	l.swept = len(l.words)
 }
 
-// advance takes the units of an earlier instant, and keeps the words that still count.
+// advance moves a demand to the time now. It takes the pending units under each rule, and keeps the words that have not drained.
 func (d *demand) advance(rules []leaky.Rule, now int64) {
 	if now == d.at {
 		return
@@ -155,7 +156,7 @@ func (d *demand) word(i int) leaky.Word {
 
 func (l *ladder) suggest() suggestion { return suggestion{l.limit(990), l.limit(999), l.limit(1000)} }
 
-// limit returns the lowest limit that suffices for so many thousandths of the keys, or 0 if none does.
+// limit returns the lowest limit that suffices for the given thousandths of the keys, or 0 if none does.
 func (l *ladder) limit(thousandths int64) int64 {
 	onRung := make([]int64, len(l.rules)+1)
 	for p := range l.keys.values() {

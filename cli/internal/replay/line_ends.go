@@ -8,7 +8,7 @@ import (
 
 // hasCRLineEnds reports whether only CR separates the first lines of a log. In other logs, a CR belongs to its line.
 func hasCRLineEnds(r *bufio.Reader) bool {
-	start, _ := r.Peek(maxLine) // the next read fails, too
+	start, _ := r.Peek(maxLine) // If this fails, so does the next read.
 	start = bytes.TrimRight(start, "\r\n")
 	return bytes.ContainsRune(start, '\r') && !bytes.ContainsRune(start, '\n')
 }

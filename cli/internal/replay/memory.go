@@ -11,13 +11,13 @@ import (
 	"weir/internal/english"
 )
 
-// A key with several requests in the current window takes up to about 500 bytes, to find the suggested limits, and
-// counts as five toward the bound. Beyond 10,000 different paths, their counts are lower bounds.
+// To find the suggested limits, a key with several requests in the current window takes up to about 500 bytes, so it counts as
+// five toward the bound. Beyond 10,000 different paths, the counts of paths are lower bounds.
 
 // manyKeys is the number of keys from which their tables dominate the heap.
 const manyKeys = 250_000
 
-// boundMemory stops the replay at [Options].MaxKeys.
+// boundMemory stops the replay at [Options].MaxKeys. From manyKeys on, it also makes the garbage collector run more often.
 func (r *run) boundMemory() {
 	keys := max(r.keys, r.callers.len)
 	if keys >= manyKeys && r.gcPercent == nil {
@@ -40,7 +40,7 @@ func (r *run) tooManyKeys() error {
 		english.Number(int64(r.MaxKeys)), english.Plural(r.report.Requests, "request"), r.report.To.Format(time.DateTime))
 }
 
-// stoppableReader is a log that fails once the replay has stopped, so that nobody waits for the rest of it.
+// stoppableReader is a log that fails once the replay has stopped, so that the parser does not read the rest of it.
 type stoppableReader struct {
 	io.Reader
 	stopped *atomic.Bool

@@ -10,13 +10,13 @@ import (
 // maxQueued bounds the bytes of the entries that wait for earlier ones.
 const maxQueued = 64 << 20
 
-// merge calls emit with the entries of all sources in the order of their times. An entry waits until every
-// source is past it by more than span. merge counts and drops entries that come too late for their place:
-// at any later time they would form bursts that never happened.
+// merge calls emit with the entries of all sources in the order of their times. An entry waits until every source is past it by
+// more than reorder. merge counts and drops entries that come too late for their place: at any later time they would form bursts
+// that never happened.
 func merge(sources []*source, reorder time.Duration, emit func(*entry)) (late int64, err error) {
 	var q queue
 	var now, serial int64
-	for open := slices.Clone(sources); len(open) > 0; { // sorted by position
+	for open := slices.Clone(sources); len(open) > 0; { // open stays sorted by position.
 		switch e, err := open[0].next(); {
 		case err == io.EOF:
 			open = open[1:]
@@ -43,7 +43,7 @@ func merge(sources []*source, reorder time.Duration, emit func(*entry)) (late in
 // queue is a priority queue. Most entries arrive in order and bypass the heap.
 type queue struct {
 	ordered []*entry
-	others  entryHeap // all before the last of ordered
+	others  entryHeap // others has the entries that are earlier than the last of ordered.
 	size    int
 }
 

@@ -12,9 +12,9 @@ const (
 // lineOrder tests the assumption that the times of a log are arrivals. A server writes each line when its request ends. So if the
 // times are arrivals, a slow request makes them go back. If they are ends, the sums of time and duration go back instead.
 type lineOrder struct {
-	latestTime, latestSum int64 // Unix nanoseconds
-	timesBack, sumsBack   int64 // lines
-	slow                  int64 // lines whose request is long enough for the assumption to matter
+	latestTime, latestSum int64 // These are in Unix nanoseconds.
+	timesBack, sumsBack   int64 // These count the lines whose time, or whose sum, has gone back.
+	slow                  int64 // slow counts the lines whose request is long enough for the assumption to matter.
 }
 
 func (o *lineOrder) add(r *rawEntry) {

@@ -11,48 +11,51 @@ import (
 
 // entry is a logged request.
 type entry struct {
-	at             int64 // Unix nanoseconds
+	at             int64 // at is the time of the arrival, in Unix nanoseconds.
 	method, target string
-	address        string // may be a list, as in X-Forwarded-For
-	relayed        string // X-Forwarded-For as it arrived, which replaces address if the policy trusts several hops
+	address        string // address is the client's. It may be a list, as in X-Forwarded-For.
+	relayed        string // relayed is X-Forwarded-For as it arrived. It replaces address if the policy trusts several hops.
 	account        string
-	duration       time.Duration // from the arrival to the end; 0 if the log does not show it
-	status         int           // 0 if the log has none
+	duration       time.Duration // duration is the time from the arrival to the end, or 0 if the log does not show it.
+	status         int           // status is 0 if the log has none.
 	params         map[string]string
-	costs          map[string]int64 // the unnamed cost is under ""
+	costs          map[string]int64 // costs has the unnamed cost under "".
 
-	source      *source
-	line        int64
-	serial      int64 // orders the entries of one instant
-	size        int32 // roughly the bytes that it keeps alive
-	missingHops int16 // entries that proxies append to the logged X-Forwarded-For before a node gets it
-	hopsAssumed bool  // neither the format nor the user has given that number
-	mayBeEnd    bool  // at may be the end of the request, not its arrival
-	proxied     bool  // an unused X-Forwarded-For names another client
-	isPeer      bool  // address is the peer, and no entry is known to stand before it
-	needsHop    bool  // address is from a header to which Caddy or Traefik append their peer for forward auth
+	source *source
+	line   int64
+	serial int64 // serial orders the entries of one instant.
+	size   int32 // size is roughly the bytes that the entry keeps alive.
+	// missingHops is the number of entries that proxies append to the logged X-Forwarded-For before a node gets it.
+	missingHops int16
+	hopsAssumed bool // hopsAssumed is true if neither the format nor the user has given that number.
+	mayBeEnd    bool // mayBeEnd is true if at may be the end of the request, and not its arrival.
+	proxied     bool // proxied is true if an unused X-Forwarded-For names another client.
+	isPeer      bool // isPeer is true if address is the peer, and no entry is known to stand before it.
+	needsHop    bool // needsHop is true if address is from a header to which Caddy or Traefik append their peer for forward auth.
 }
 
 // rawEntry is what a format finds in a line. The parser turns it into an entry.
 type rawEntry struct {
 	entry
 	stamp     string
-	took      time.Duration // as logged
-	isArrival bool          // stamp is the arrival, so took is not subtracted
+	took      time.Duration // took is the duration as logged.
+	isArrival bool          // isArrival is true if stamp is the arrival, so that took is not subtracted.
 	host      string
-	forwarded string // X-Forwarded-For, if address is only the peer
+	forwarded string // forwarded is X-Forwarded-For, if address is only the peer.
 	form      headerForm
-	peer      string // only for Caddy and Traefik
-	hasHeader bool   // address is X-Forwarded-For, or the format does not show whether it is
-	verified  bool   // the format has an account only after a right password
-	copies    int64  // requests that the line stands for
+	peer      string // peer is set only for Caddy and Traefik.
+	hasHeader bool   // hasHeader is true if address is X-Forwarded-For, or the format does not show whether it is.
+	verified  bool   // verified is true if the format has an account only after a right password.
+	copies    int64  // copies is the number of requests that the line stands for.
 
-	hasTwoAddresses     bool // the line begins with two, and does not show which of them is the client
-	hasAmbiguousAccount bool // the line has a name that may be an account, but does not count as one
-	mayBeArrival        bool // the line looks like Apache's, whose time is the arrival; --logged-time settles that
-	unitAssumed         bool // neither the line nor the user has given the unit of took
-	unitUnknown         bool // the line has a duration that nobody can subtract
-	mayBeSubrequest     bool // the line is from Cloudflare, and does not say who has sent the request
+	// hasTwoAddresses is true if the line begins with two addresses, and does not show which is the client.
+	hasTwoAddresses     bool
+	hasAmbiguousAccount bool // hasAmbiguousAccount is true if the line's user name may be an account, but does not count as one.
+	// mayBeArrival is true if the line looks like Apache's, whose time is the arrival. --logged-time clears it.
+	mayBeArrival    bool
+	unitAssumed     bool // unitAssumed is true if neither the line nor the user has given the unit of took.
+	unitUnknown     bool // unitUnknown is true if the line has a duration that cannot be subtracted, for lack of a unit.
+	mayBeSubrequest bool // mayBeSubrequest is true if the line is from Cloudflare, and does not say who has sent the request.
 }
 
 var (
@@ -75,19 +78,19 @@ type parser struct {
 	Format
 	json    *extractor
 	schemas []schema[[]*field]
-	filter  *filter // may be nil
+	filter  *filter // filter is nil without patterns.
 	raw     rawEntry
 
-	stamp string // the latest timestamp, which the next line often repeats
-	at    int64  // its value
+	stamp string // stamp is the latest timestamp, which the next line often repeats.
+	at    int64  // at is its value, in Unix nanoseconds.
 
-	outerStamp []byte   // the innermost timestamp among the wrappers of the line
-	parts      []byte   // of a line that a container runtime has split
-	columns    []string // from #Fields
+	outerStamp []byte   // outerStamp is the innermost timestamp among the wrappers of the line.
+	parts      []byte   // parts collects a line that a container runtime has split.
+	columns    []string // columns has the names from the latest #Fields.
 
-	admitted map[string]bool // see believesAccount
+	admitted map[string]bool // admitted has the user names that the server has admitted, which count as accounts from then on.
 
-	isSidecar bool // a line has shown that the log is that of an Istio sidecar
+	isSidecar bool // isSidecar is true once a line has shown that the log is that of an Istio sidecar.
 }
 
 func newParser(f Format) *parser {
@@ -116,7 +119,7 @@ func (p *parser) parse(line []byte) (*entry, error) {
 	if rest, ok := strings.CutPrefix(r.target, "/v1/forward-auth"); ok && (rest == "" || rest[0] == '?') {
 		return nil, errRepeated // Traefik logs its own call to weir
 	}
-	if r.account != "" && !p.believesAccount(r) { // also learns from lines that the filter leaves out
+	if r.account != "" && !p.believesAccount(r) { // believesAccount also learns from lines that the filter leaves out.
 		r.account = ""
 	}
 	if p.filter != nil {
@@ -130,7 +133,7 @@ func (p *parser) parse(line []byte) (*entry, error) {
 	return new(r.entry), nil
 }
 
-// read removes at most so many wrappers from a line, and passes the rest to its format.
+// read removes up to the given number of wrappers from a line, and passes the rest to its format.
 func (p *parser) read(r *rawEntry, line []byte, wrappers int) error {
 	line = bytes.TrimLeft(line, " \t") // a part of a line may end with a space
 	trimmed := bytes.TrimSpace(line)

@@ -11,7 +11,7 @@ import (
 
 // planReport has the suggested limits of a bucket for the callers with one plan.
 type planReport struct {
-	Plan      string     `json:"plan"` // its flags, joined by +; empty for callers without one
+	Plan      string     `json:"plan"` // Plan has the plan's flags, joined by +. It is empty for callers without a plan.
 	Per       string     `json:"per,omitzero"`
 	Keys      int64      `json:"keys"`
 	Suggested suggestion `json:"suggested"`
@@ -90,7 +90,8 @@ func underPlan(b *policy.Bucket, flags []string) *policy.Bucket {
 	return b
 }
 
-// describePlans returns nothing unless a caller has a plan.
+// describePlans returns the suggested limits for each plan. It returns nil unless a caller has a plan, and the bucket was
+// examined.
 func (c *bucketCounts) describePlans() (plans []planReport) {
 	if nobodyHasOne := len(c.plans) == 1 && c.plans[""] != nil; nobodyHasOne || !c.isExamined() {
 		return nil

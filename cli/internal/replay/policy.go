@@ -42,7 +42,8 @@ type place struct {
 	namespace *policy.Namespace
 }
 
-// placeOf returns nil unless a node could load the folder of a path, and would serve the file there as a namespace.
+// placeOf returns the place of a file in its folder. It returns nil unless a node could load that folder, and would serve the
+// file as a namespace.
 func placeOf(path string) *place {
 	dir := filepath.Dir(path)
 	name, isYAML := strings.CutSuffix(filepath.Base(path), ".yaml")
@@ -70,7 +71,7 @@ func narrower(path string, alone *policy.Policy) func(*override.Override) bool {
 	own := flagsOf(alone.UsableBuckets())
 	return func(o *override.Override) bool {
 		if !changesAnything(o) {
-			return true // so that it causes an error
+			return true // An empty override is kept, so that it causes an error.
 		}
 		o.Limits = at.withLocalNames(o.Limits)
 		o.Extra = at.withLocalNames(o.Extra)

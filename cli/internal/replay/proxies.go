@@ -8,18 +8,19 @@ import (
 )
 
 const (
-	maxProxies  = 8  // private addresses; more are probably the clients of an internal service
-	minEvidence = 20 // requests
+	// maxProxies is the most private addresses that look like proxies. More are probably the clients of an internal service.
+	maxProxies  = 8
+	minEvidence = 20 // minEvidence is the least number of requests that counts as a sign.
 )
 
 // proxySigns collects signs that the log's addresses are those of load balancers.
 type proxySigns struct {
-	proxied  int64 // requests with an unused X-Forwarded-For
-	needsHop int64 // requests that forward auth would count for a balancer
+	proxied  int64 // proxied counts the requests with an unused X-Forwarded-For.
+	needsHop int64 // needsHop counts the requests that forward auth would count for a balancer.
 	address  majority
 	account  majority
-	private  []string // all addresses, unless varied is true
-	varied   bool     // there are accounts, public addresses or many private ones
+	private  []string // private has all addresses, unless varied is true.
+	varied   bool     // varied is true if there are accounts, public addresses or many private ones.
 }
 
 func (s *proxySigns) add(e *plannedEntry, hops int) {
@@ -43,7 +44,7 @@ func (s *proxySigns) add(e *plannedEntry, hops int) {
 	s.varied = s.varied || e.account != ""
 }
 
-// warning returns "" if the addresses look like those of clients.
+// warning returns a warning if the addresses look like those of proxies, and otherwise "".
 func (s *proxySigns) warning(requests int64) string {
 	const remedies = "see --forwarded-for, --address-field and client_ip.trusted_hops"
 	switch n := s.address.count; {

@@ -22,7 +22,8 @@ type refund struct {
 	check leaky.Check
 }
 
-// isRefunded reports whether refund_on lists a logged status. A 429 may be a limiter's, and then hides the application's.
+// isRefunded reports whether refund_on lists a logged status. A 429 never counts, because it may be a limiter's, and then hides
+// the application's status. Neither does a 499.
 func isRefunded(b *policy.Bucket, status int) bool {
 	if status == http.StatusTooManyRequests || status == statusVisitorLeft {
 		return false

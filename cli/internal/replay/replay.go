@@ -21,19 +21,19 @@ import (
 // Options configure [Run].
 type Options struct {
 	Policy    *policy.Policy
-	Compare   *policy.Policy  // an older policy; may be nil
-	Overrides *override.Index // for both policies; may be nil
+	Compare   *policy.Policy  // Compare is an older policy, or nil.
+	Overrides *override.Index // Overrides apply to both policies. They may be nil.
 	Format    Format
 	Filter    Filter
-	Reorder   time.Duration                      // how far lines may be out of order
-	MaxKeys   int                                // of all buckets together, and of callers; 0 for no bound
-	Progress  func(requests int64, at time.Time) // called now and then; may be nil
+	Reorder   time.Duration                      // Reorder is how far lines may be out of order.
+	MaxKeys   int                                // MaxKeys bounds the keys of all buckets together, and the callers. 0 means no bound.
+	Progress  func(requests int64, at time.Time) // Progress is called now and then, unless it is nil.
 
 	// PolicyPath and ComparePath are the files of the policies. Only a policy with shared buckets needs its path.
 	PolicyPath, ComparePath string
 }
 
-const progressEvery = 250_000 // requests
+const progressEvery = 250_000 // progressEvery is the number of requests between two calls of Options.Progress.
 
 // Run replays the logs together. It fails if one of them has no readable line.
 func Run(logs []Log, opts Options) (*Report, error) {
@@ -64,39 +64,41 @@ func Run(logs []Log, opts Options) (*Report, error) {
 // run holds the counts of a replay.
 type run struct {
 	Options
-	flags        []string // of all buckets
+	flags        []string // flags has the flags of all buckets.
 	parser       *parser
 	sources      []*source
-	current, old *decider // old may be nil
+	current, old *decider // old is nil without Options.Compare.
 
-	report                              Report
-	buckets                             []*bucketCounts // by index; nil until a request concerns one
+	report Report
+	// buckets is indexed by Bucket.Index. An element is nil until a request concerns its bucket.
+	buckets                             []*bucketCounts
 	callers                             hashMap[struct{}]
-	keys                                int // of all buckets
+	keys                                int // keys is the size of all ladders together.
 	refused, newlyRefused, newlyAllowed tally
 	proxies                             proxySigns
 	unrouted, undecided                 frequentNames
-	matched                             map[string]bool   // by the name of a route
-	firstUndecided                      map[string]string // file and line, by cause
-	refusedAtEnd                        bool              // a refused entry may have the time of its end
-	overridden, blocked                 int64             // requests
-	scratch                             []byte
+	matched                             map[string]bool // matched has the names of the routes that a request has matched.
+	// firstUndecided has the file and line of the first undecided request, by cause.
+	firstUndecided      map[string]string
+	refusedAtEnd        bool  // refusedAtEnd is true if a refused entry may have the time of its end.
+	overridden, blocked int64 // These count the requests with an override, and with a block.
+	scratch             []byte
 
-	stopped   atomic.Bool // at MaxKeys
-	gcPercent *int        // to restore at the end
+	stopped   atomic.Bool // stopped is set at MaxKeys.
+	gcPercent *int        // gcPercent is the collector's percentage to restore at the end, or nil if it is unchanged.
 }
 
 type bucketCounts struct {
 	*ladder
 	requests                   int64
 	refused                    tally
-	noKey, noCost, noCondition int64 // requests for which the log lacks it
-	free                       int64 // requests whose route costs 0
-	refunded, noStatus         int64 // allowed requests, if the bucket has refund_on
-	refundedAtOnce             int64 // those without a duration
-	hasRealCost                bool  // a request has asked for units, and their number was not assumed
+	noKey, noCost, noCondition int64 // These count the requests for which the log lacks the key, the cost or the condition.
+	free                       int64 // free counts the requests whose route costs 0.
+	refunded, noStatus         int64 // With refund_on, these count the allowed requests that were refunded, or have no status.
+	refundedAtOnce             int64 // refundedAtOnce counts the refunded requests without a duration.
+	hasRealCost                bool  // hasRealCost is true if a request has asked for units, and their number was not assumed.
 
-	plans map[string]*ladder // by planReport.Plan; only with overrides
+	plans map[string]*ladder // plans has a ladder for each planReport.Plan. It is nil without overrides.
 }
 
 // isExamined reports whether the log has put the bucket's limit to a test. c may be nil.

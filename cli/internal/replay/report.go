@@ -13,30 +13,33 @@ import (
 type Report struct {
 	Requests  int64 `json:"requests"`
 	Refused   int64 `json:"refused"`
-	Skipped   int64 `json:"skipped"`   // unreadable lines
-	Late      int64 `json:"late"`      // lines that were too far out of order; not among Requests
-	Counted   int64 `json:"counted"`   // requests that ask a bucket for units, or that one refuses
-	Undecided int64 `json:"undecided"` // requests that are invalid or have no caller
+	Skipped   int64 `json:"skipped"`   // Skipped counts the unreadable lines.
+	Late      int64 `json:"late"`      // Late counts the lines that were too far out of order. They are not among Requests.
+	Counted   int64 `json:"counted"`   // Counted counts the requests that ask a bucket for units, or that a bucket refuses.
+	Undecided int64 `json:"undecided"` // Undecided counts the requests that are invalid or have no caller.
 	Callers   int64 `json:"callers"`
-	Filtered  int64 `json:"filtered"` // requests that [Options].Filter leaves out; not among Requests
-	Repeated  int64 `json:"repeated"` // further lines about a request, such as Caddy's errors; not among Requests
-	Outgoing  int64 `json:"outgoing"` // calls that the application beside a sidecar has sent; not among Requests
+	Filtered  int64 `json:"filtered"` // Filtered counts the requests that [Options].Filter leaves out. They are not among Requests.
+	// Repeated counts further lines about a request, such as Caddy's errors. They are not among Requests.
+	Repeated int64 `json:"repeated"`
+	// Outgoing counts the calls that the application beside a sidecar has sent. They are not among Requests.
+	Outgoing int64 `json:"outgoing"`
 
 	From time.Time `json:"from"`
 	To   time.Time `json:"to"`
 
 	Refusals     impact         `json:"refusals"`
-	NewlyRefused *impact        `json:"newly_refused,omitzero"` // with [Options].Compare
+	NewlyRefused *impact        `json:"newly_refused,omitzero"` // NewlyRefused and NewlyAllowed are nil without [Options].Compare.
 	NewlyAllowed *impact        `json:"newly_allowed,omitzero"`
-	Buckets      []bucketReport `json:"buckets"`      // that requests concern
-	NotExamined  []string       `json:"not_examined"` // buckets and allowances about which Refused says nothing
-	Timeline     timeline       `json:"timeline"`
-	Unrouted     []row          `json:"unrouted"`
-	Unmatched    []string       `json:"unmatched_routes"` // that no request has matched
-	Warnings     []string       `json:"warnings"`
-	Problems     []problem      `json:"skipped_lines"` // the first few
+	Buckets      []bucketReport `json:"buckets"` // Buckets has the buckets that requests concern.
+	// NotExamined names the buckets and allowances about which Refused says nothing.
+	NotExamined []string  `json:"not_examined"`
+	Timeline    timeline  `json:"timeline"`
+	Unrouted    []row     `json:"unrouted"`
+	Unmatched   []string  `json:"unmatched_routes"` // Unmatched names the routes that no request has matched.
+	Warnings    []string  `json:"warnings"`
+	Problems    []problem `json:"skipped_lines"` // Problems has the first few unreadable lines.
 
-	ambiguities ambiguities // of all logs
+	ambiguities ambiguities // ambiguities sums up those of all logs.
 }
 
 // Decided returns the number of requests that were allowed or refused.
@@ -57,17 +60,17 @@ type row struct {
 type bucketReport struct {
 	Name      string     `json:"name"`
 	Limit     int64      `json:"limit"`
-	Per       string     `json:"per,omitzero"`    // window or period; slots have none
-	Shadow    bool       `json:"shadow,omitzero"` // its refusals are not among those of the report
-	Requests  int64      `json:"requests"`        // including those that an earlier bucket has refused
+	Per       string     `json:"per,omitzero"`    // Per is the window or period. Slots have none.
+	Shadow    bool       `json:"shadow,omitzero"` // Shadow is true if the bucket's refusals are not among those of the report.
+	Requests  int64      `json:"requests"`        // Requests includes the requests that an earlier bucket has refused.
 	Keys      int64      `json:"keys"`
 	Refusals  impact     `json:"refusals"`
 	Suggested suggestion `json:"suggested"`
 
-	Plans []planReport `json:"plans,omitempty"` // if overrides give callers plans
+	Plans []planReport `json:"plans,omitempty"` // Plans is set if overrides give callers plans.
 }
 
-// suggestion has the lowest round limits that leave a share of the keys unrefused; 0 if there is none.
+// suggestion has the lowest round limits that refuse nothing of 99%, 99.9% and all of the keys. A limit is 0 if none suffices.
 type suggestion struct {
 	P99  int64 `json:"p99,omitzero"`
 	P999 int64 `json:"p999,omitzero"`
@@ -182,7 +185,7 @@ func (r *run) warnOfInput() {
 	r.warnIf(len(r.Policy.Operations) > 0, "allowances are not replayed: the log does not show what handlers ask")
 }
 
-// warnOfBucket names what the log cannot tell about a bucket.
+// warnOfBucket adds a warning for each thing that the log does not show about a bucket.
 func (r *run) warnOfBucket(c *bucketCounts, resolution time.Duration) {
 	b, name, logLength := c.bucket, printable(c.bucket.Name), r.report.To.Sub(r.report.From)
 	if b.Rule.Traits().Tickets {

@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	maxLine     = 128 << 10 // bytes
-	maxProblems = 5         // unreadable lines that a report shows
-	maxAdvised  = 200       // unreadable lines among which an error chooses the most telling
+	maxLine     = 128 << 10 // maxLine bounds the bytes of a line.
+	maxProblems = 5         // maxProblems bounds the unreadable lines that a report shows.
+	maxAdvised  = 200       // maxAdvised bounds the unreadable lines among which an error chooses the most helpful one.
 
 	// A log must have a request within its first lines and bytes.
 	maxLinesBefore = 1_000_000
@@ -43,20 +43,20 @@ type source struct {
 	name   string
 	reader *bufio.Reader
 	parser *parser
-	values *valueReader // nil if the log has a request on each line
+	values *valueReader // values is nil if the log has a request on each line.
 
 	line                                 int64
 	entries, skipped, repeated, filtered int64
 	outgoing                             int64
 	problems                             []problem
-	advice                               advice        // for a log without a readable line
-	resolution                           time.Duration // divides all timestamps so far
+	advice                               advice        // advice is the best advice so far, in case the log has no readable line.
+	resolution                           time.Duration // resolution divides all timestamps so far.
 
-	latest   int64 // time of the latest entry
-	position int64 // the earlier time of the latest two, so that one wrong date does not move it
+	latest   int64 // latest is the time of the latest entry, in Unix nanoseconds.
+	position int64 // position is the earlier time of the latest two entries, so that one wrong date does not move it.
 
-	again       entry // of a line that stands for several requests
-	copies      int64 // of it that are still to come
+	again       entry // again is the entry of a line that stands for several requests.
+	copies      int64 // copies is how often next must still return again.
 	ambiguities ambiguities
 }
 
@@ -102,7 +102,7 @@ func newSource(log Log, p *parser) (*source, error) {
 }
 
 func startsWith(r *bufio.Reader, magic string) bool {
-	start, _ := r.Peek(len(magic)) // the next read fails, too
+	start, _ := r.Peek(len(magic)) // If this fails, so does the next read.
 	return string(start) == magic
 }
 

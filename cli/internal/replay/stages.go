@@ -1,12 +1,12 @@
 package replay
 
 const (
-	batchSize  = 256 // entries
+	batchSize  = 256 // batchSize bounds the entries of a batch.
 	batchBytes = 1 << 20
-	batches    = 16 // in all stages together
+	batches    = 16 // batches is the number of batches in all stages together.
 )
 
-// batch is entries on their way through the stages, which use its memory again.
+// A batch carries entries through the stages, which reuse its memory.
 type batch struct {
 	entries      []*entry
 	current, old [batchSize]plannedEntry

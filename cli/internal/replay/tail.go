@@ -8,7 +8,7 @@ import (
 
 // setTail reads the fields after the user agent in the combined format. unit is that of --duration-unit, or 0.
 func (r *rawEntry) setTail(tail string, unit time.Duration) {
-	if isTraefiks(tail) { // it logs the arrival, and X-Forwarded-For in place of the peer
+	if isTraefiks(tail) { // Traefik logs the arrival, and X-Forwarded-For in place of the peer.
 		r.mayBeEnd, r.isArrival = false, true
 		r.setDuration(tail[strings.LastIndexByte(tail, ' ')+1:], 0)
 		r.form = withoutPeer
@@ -20,7 +20,7 @@ func (r *rawEntry) setTail(tail string, unit time.Duration) {
 		r.forwarded = unlabelledHeader(tail)
 	}
 	first, _ := quotedField(tail, 0)
-	isQuoted := r.forwarded != "" && r.forwarded == first // where the manual puts the header, so no later field replaces it
+	isQuoted := r.forwarded != "" && r.forwarded == first // The manual puts the header there, so no later field replaces it.
 	for tail != "" {
 		var word string
 		word, tail = cutWord(tail)
@@ -33,7 +33,7 @@ func (r *rawEntry) setTail(tail string, unit time.Duration) {
 		}
 		if r.mayBeEnd && (name == "" || name == "rt" || name == "request_time") {
 			r.setTailDuration(value, tail, unit)
-			r.unitAssumed = r.unitAssumed && name == "" // nginx has those names
+			r.unitAssumed = r.unitAssumed && name == "" // A named duration is nginx's, which is in seconds.
 		}
 		if r.host == "" && (name == "" || name == "host") && isHost(value) {
 			r.host = value
@@ -94,7 +94,7 @@ func unlabelledHeader(tail string) string {
 	for rest := last; !isQuoted && rest != ""; {
 		last, rest = cutWord(rest)
 	}
-	if isAddressList(last) && !hasPort(last) { // an upstream has one
+	if isAddressList(last) && !hasPort(last) { // An address with a port is that of an upstream.
 		return strings.TrimSpace(last)
 	}
 	return ""

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// tally counts requests by caller. It keeps only the names of the callers with the most requests. Counts
-// only rise, so a caller can join them only with a request of its own, which brings its name.
+// tally counts requests by caller. It keeps names only for the leaders, the callers with the most requests. Counts only rise, so
+// a caller can become a leader only with a request of its own, which brings its name.
 type tally struct {
 	requests int64
 	callers  hashMap[uint32]

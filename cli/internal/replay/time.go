@@ -10,7 +10,7 @@ import (
 // maxDuration is longer than any request. A larger number is something else, such as a timestamp.
 const maxDuration = 30 * 24 * time.Hour
 
-// arrival returns the Unix nanoseconds at which a request arrived, as far as its line tells.
+// arrival returns the Unix nanoseconds at which a request arrived, as far as its line shows.
 func (p *parser) arrival(r *rawEntry) (int64, error) {
 	r.applyLoggedTime(p.LoggedTime)
 	at, err := p.instant(r.stamp)
@@ -18,7 +18,7 @@ func (p *parser) arrival(r *rawEntry) (int64, error) {
 		return at, err
 	}
 	r.duration = r.took
-	if at%int64(time.Second) == 0 && inWholeSeconds(r.stamp) { // the result is no finer than that
+	if at%int64(time.Second) == 0 && inWholeSeconds(r.stamp) { // The arrival cannot be more exact than the timestamp.
 		r.duration = r.duration.Round(time.Second)
 	}
 	if r.isArrival {
@@ -43,7 +43,7 @@ func inWholeSeconds(stamp string) bool {
 	return !hasFraction && (strings.Contains(stamp, ":") || len(stamp) <= 10)
 }
 
-// setDuration reports whether text is a duration.
+// setDuration stores text as the request's duration, and reports whether it is one.
 func (r *rawEntry) setDuration(text string, unit time.Duration) bool {
 	d, ok := parseDuration(text, unit)
 	if ok {

@@ -13,7 +13,7 @@ import (
 var valuesStart = regexp.MustCompile(`^\x{feff}?\s*(\[\s*[{"\]]|\{[ \t\r]*\n\s*")`)
 
 func startsWithValues(r *bufio.Reader) bool {
-	start, _ := r.Peek(64) // the next read fails, too
+	start, _ := r.Peek(64) // If this fails, so does the next read.
 	return valuesStart.Match(start)
 }
 
@@ -23,7 +23,7 @@ var errUnclosed = errors.New("the JSON object that begins here does not end")
 // validate them, so a broken one need not end the log.
 type valueReader struct {
 	reader *bufio.Reader
-	line   int64 // of the next byte
+	line   int64 // line is the line number of the next byte.
 	value  []byte
 }
 

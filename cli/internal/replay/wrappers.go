@@ -11,7 +11,7 @@ import (
 
 // A wrapper is what a tool puts around the lines of any format: a prefix, or a JSON object, the envelope.
 
-const maxWrappers = 8 // around one line
+const maxWrappers = 8 // maxWrappers bounds the wrappers around one line.
 
 // prefixes cut one prefix off a line, whose first word and remainder they also get. Most lines pass all of
 // them, so they test a byte or two before they try a pattern.
@@ -134,7 +134,7 @@ func (p *parser) readEnvelope(r *rawEntry, wrappers int) error {
 		last := len(log.value) < dockerPart || strings.HasSuffix(log.value, "\n")
 		return p.readPart(r, []byte(log.value), last, wrappers)
 	}
-	var lines [len(envelopes)]string // reading one overwrites the fields
+	var lines [len(envelopes)]string // The lines are copied first, because reading one overwrites the fields.
 	for i, name := range envelopes {
 		lines[i] = p.json.named[name].value
 	}
