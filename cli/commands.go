@@ -105,6 +105,7 @@ type policyCmd struct {
 
 type initFlags struct{}
 
+// checkFlags are the flags of weir policy check.
 type checkFlags struct {
 	File string `arg:"" help:"Policy file, folder of policies, or a file or directory for --envoy-config."`
 

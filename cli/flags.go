@@ -22,6 +22,7 @@ import (
 	"weir/ring"
 )
 
+// serveFlags are the flags of weir serve, which runs a node.
 type serveFlags struct {
 	Name      string `help:"Unique name of this node. Default: its gossip address." placeholder:"NAME" group:"Name and addresses:"`
 	HTTP      string `name:"http" help:"The HTTP API." default:"127.0.0.1:8080" placeholder:"HOST:PORT" group:"Name and addresses:"`

@@ -19,7 +19,7 @@ const rereadEvery = 2 * time.Second
 // proxyCredentials are the contents of --token-file and --ca.
 type proxyCredentials struct {
 	token  string
-	secure *tls.Config // nil without --ca
+	secure *tls.Config // secure is nil without --ca.
 }
 
 func (c proxyCredentials) equal(other proxyCredentials) bool {

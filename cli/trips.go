@@ -93,6 +93,7 @@ func fullRequest(p *policy.Policy, route *policy.Route) *policy.Request {
 	return req
 }
 
+// costOfPlan groups the checks of a plan by partition.
 func costOfPlan(plan *policy.Plan) (cost routeCost) {
 	latest := make(map[uint32]*policy.Bucket) // latest has the latest bucket in each partition.
 	for i, b := range plan.Buckets {

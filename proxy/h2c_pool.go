@@ -16,8 +16,9 @@ const (
 	spareIdle = time.Minute
 )
 
-// The calls on a connection of HTTP/2 share its windows, and whatever else the application allows a connection. So one slow call
-// can stall all others on it. An h2cPool therefore keeps visitors apart, by sending their calls through different transports.
+// An h2cPool keeps visitors apart on their way to an application of h2c, by sending their calls through different transports. The
+// calls on a connection of HTTP/2 share its windows, and whatever else the application allows a connection. So one slow call can
+// stall all others on it.
 //
 // While a visitor's connection has calls under way, they all use one transport: an unused one, or else the least busy. Until all
 // transports are in use, calls share a connection only if they would share one without the proxy. After that, a slow call can

@@ -110,6 +110,7 @@ type headMeter struct {
 	hasEnded bool // hasEnded says that the blank line after the head has arrived.
 }
 
+// add measures the next bytes of a head.
 func (m *headMeter) add(p []byte) {
 	for line := range bytes.Lines(p) {
 		if m.hasEnded {

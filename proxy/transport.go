@@ -139,9 +139,9 @@ func (t *transport) closeIdle() {
 	}
 }
 
-// By itself, net/http would repeat a request that crashes a worker on every idle connection, even a POST with an Idempotency-Key.
-// tryOnce prevents that by failing each try after the first. It is installed as Transport.Proxy, the only hook that runs before
-// each try and can prevent it, and never returns a proxy.
+// tryOnce fails each try of a request after the first. By itself, net/http would repeat a request that crashes a worker on every
+// idle connection, even a POST with an Idempotency-Key. tryOnce is installed as Transport.Proxy, the only hook that runs before
+// each try and can prevent it. It never returns a proxy.
 func tryOnce(r *http.Request) (*url.URL, error) {
 	v := visitOf(r)
 	if v.hasTried {

@@ -8,8 +8,8 @@ import (
 // DefaultMaxConnectionAge is the default of [Config.MaxConnectionAge].
 const DefaultMaxConnectionAge = time.Minute
 
-// A busy client would keep its connections for ever, and so never look a DNS name up again. It therefore closes all of them at
-// intervals. A generation is the set of connections that it has opened since it last did so.
+// A generation is the set of connections that a client has opened since it last closed all of them. Without generations, a busy
+// client would keep its connections for ever, and never look a DNS name up again.
 type generation struct{ ends time.Time }
 
 // currentGeneration returns the generation for a call. If the latest one has ended, it closes its

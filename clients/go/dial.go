@@ -22,8 +22,8 @@ const (
 	allDialedAfter = 300 * time.Millisecond
 )
 
-// A DNS name can stand for several nodes. A node that hangs still accepts connections, so net.Dialer would choose it every time.
-// A dialer therefore tries the IP addresses that have failed lately after all others.
+// dialer tries the IP addresses that have failed lately after all others. A DNS name can stand for several nodes. A node that
+// hangs still accepts connections, so net.Dialer would choose it every time.
 type dialer struct {
 	net.Dialer
 	dns dnsCache

@@ -51,6 +51,7 @@ type directAccess struct {
 	secure *tls.Config // secure is nil without TLS.
 }
 
+// directConn is one connection of a directPool. Only one call uses it at a time.
 type directConn struct {
 	net.Conn                   // Conn is the connection beneath TLS, because the Close of TLS could block.
 	stream    io.ReadWriter    // stream is Conn, or TLS on top of it.

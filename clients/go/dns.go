@@ -136,6 +136,7 @@ func (c *dnsCache) cancelIfUnwanted(n *dnsEntry) {
 	}
 }
 
+// run performs a look-up, and stores its result in l and in the name's entry.
 func (c *dnsCache) run(ctx context.Context, host string, n *dnsEntry, l *lookup) {
 	defer close(l.done)
 	defer l.cancel()

@@ -33,8 +33,8 @@ func (e exchange) hasShortBody() bool {
 	return e.r.Body != nil && 0 < e.r.ContentLength && e.r.ContentLength <= maxBodyAhead
 }
 
-// net/http notices that a visitor has left only after the end of the body, so the handler could start work for a waiter that is
-// gone. readBodyAhead therefore reads a short body of HTTP/1 into memory, from where the handler gets it. [waiter.watchUpload]
+// readBodyAhead reads a short body of HTTP/1 into memory, from where the handler gets it. net/http notices that a visitor has
+// left only after the end of the body, so the handler could otherwise start work for a visitor that is gone. [waiter.watchUpload]
 // handles HTTP/2.
 //
 // The read may block, as net/http itself would on the same bytes before it sends a refusal. It cannot run in the background,

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// A peek at a window cannot distinguish a pause from a queue. So a pause also closes a gate: a second bucket with the same key,
-// from which no request takes. gateWindow is the window that all clients give a gate. Its odd length sets it apart from the
+// gateWindow is the window that all clients give a gate. A peek at a window cannot distinguish a pause from a queue, so a pause
+// also closes a gate: a second bucket with the same key, from which no request takes. The odd length sets a gate apart from the
 // application's own buckets.
 const gateWindow = 999_983 * time.Millisecond
 

@@ -48,6 +48,7 @@ func (c *Client) Verify(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
+// verify sends a peek to one node. Its error wraps ErrSetup if there is a remedy, and otherwise ErrAway.
 func (c *Client) verify(ctx context.Context, n *node) error {
 	ctx, cancel := withTimeout(ctx, c.timeout, nil)
 	defer cancel()

@@ -153,6 +153,7 @@ func describeUnended(s override.Subject, name string, line int) string {
 	return fmt.Sprintf("Line %d has ended, but the stored %s goes on; to end it: %s", line, describeOverride(s, name), remove)
 }
 
+// readImport reads a file of at most maxImportBytes, or standard input for "-".
 func readImport(path string) ([]byte, error) {
 	tooLarge := fmt.Errorf("the file is too large; at most %d MiB", maxImportBytes>>20)
 	f := os.Stdin

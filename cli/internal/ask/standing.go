@@ -71,6 +71,7 @@ func (s *standing) left() string {
 	return fmt.Sprintf("%s left; %s costs %s", english.Number(s.Remaining), route, english.Number(s.TooCostly.Cost))
 }
 
+// describeCause adds to a text such as "by bucket user" why the bucket refuses, and until when.
 func (s *standing) describeCause(by string) string {
 	switch {
 	case !s.FreeAt.IsZero():

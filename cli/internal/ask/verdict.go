@@ -58,6 +58,7 @@ func (r *reasons) describeWaits() string {
 	return "wait " + joinCauses(waits)
 }
 
+// describeFree returns the verdict for a caller that no limit refuses now. It claims no more than weir has examined.
 func (r *reasons) describeFree(caller string) string {
 	switch {
 	case r.lacksCaller() && len(r.Refusals) == 0 && r.bucket != "":

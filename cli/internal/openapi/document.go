@@ -48,6 +48,7 @@ type Document struct {
 	unresolved string      // unresolved is the first unresolved reference that may hide the pattern of a parameter.
 }
 
+// operation is one method on one path of an API.
 type operation struct {
 	method string
 	path   string   // path is a template such as /users/{id}.

@@ -25,6 +25,7 @@ type variant struct {
 	value func(serial int) string
 }
 
+// addresses returns the disguises that forge a header with the client's address.
 func addresses(r request) family {
 	f := family{remedy: "Count only the address that your own proxy appends. If you do, probe through that proxy"}
 	add := func(header string, value func(serial int) string, variants ...variant) {

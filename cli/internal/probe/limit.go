@@ -66,6 +66,8 @@ func (p *prober) reachLimit(ctx context.Context) (bool, error) {
 	return false, nil
 }
 
+// sendFirst sends the first plain request, whose response shows what a served request looks like. It fails if the request is
+// refused, or may not have reached the handler.
 func (p *prober) sendFirst(ctx context.Context) error {
 	got, err := p.send(ctx, p.plain)
 	switch {
@@ -165,6 +167,7 @@ func (p *prober) mayBeTwoWindows(ctx context.Context) bool {
 	return err == nil && p.isRefused(got) && !endsTooSoon && !wasAnnounced
 }
 
+// reportNoRefusal reports that all requests were served. That is a fault, unless a working limit could explain it.
 func (p *prober) reportNoRefusal(ctx context.Context, last response, took time.Duration) {
 	level := Fault
 	text := fmt.Sprintf("%s (%d), one at a time in %.1f s, and none was refused", p.servedText(), p.first.status, took.Seconds())

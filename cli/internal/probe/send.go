@@ -24,11 +24,12 @@ func NewTransport(roots *x509.CertPool) *http.Transport {
 	return &http.Transport{DisableKeepAlives: true, DisableCompression: true, TLSClientConfig: &tls.Config{RootCAs: roots}}
 }
 
+// response is what the probe keeps of a response. Of the body, that is only its length and its checksum.
 type response struct {
 	status   int
 	header   http.Header
-	length   int64  // of the body
-	checksum uint32 // of the body
+	length   int64
+	checksum uint32
 }
 
 // retryAfter returns the seconds in Retry-After, or 0 if the header has no number.

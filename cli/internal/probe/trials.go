@@ -241,6 +241,7 @@ func (p *prober) hasSameBody(got response, method string) bool {
 	return got.checksum == p.first.checksum
 }
 
+// tryOtherUser finds out whether the user of --other is still served while the probed limit is spent.
 func (p *prober) tryOtherUser(ctx context.Context, header http.Header) error {
 	const question = "whether users share a count"
 	if len(header) == 0 {

@@ -37,7 +37,7 @@ type decider struct {
 	// All plans reuse the following fields, which would otherwise be allocated for each.
 	asked policy.Request
 	at    int64
-	now   func() time.Time // returns at
+	now   func() time.Time // now returns at as a time.
 }
 
 // plannedEntry is an entry under one policy.

@@ -35,6 +35,7 @@ type extractor struct {
 	decoder jsontext.Decoder
 }
 
+// field is a field that the parser wants from each line.
 type field struct {
 	name     string
 	value    string     // value is the field's value in the latest line, or empty.

@@ -88,6 +88,7 @@ type run struct {
 	gcPercent *int        // gcPercent is the collector's percentage to restore at the end, or nil if it is unchanged.
 }
 
+// bucketCounts holds what a replay has counted for one bucket.
 type bucketCounts struct {
 	*ladder
 	requests                   int64
@@ -184,6 +185,7 @@ func (r *run) countUndecided(e *plannedEntry) {
 	}
 }
 
+// countChecks adds the checks of a decided entry to the counts and the ladders of their buckets.
 func (r *run) countChecks(e *plannedEntry, refused bool) {
 	plan := &e.plan
 	if refused || slices.ContainsFunc(plan.Checks, func(c leaky.Check) bool { return c.Cost > 0 }) {

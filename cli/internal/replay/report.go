@@ -77,6 +77,7 @@ type suggestion struct {
 	All  int64 `json:"all,omitzero"`
 }
 
+// problem is an unreadable line.
 type problem struct {
 	File  string `json:"file"`
 	Line  int64  `json:"line"`

@@ -78,6 +78,7 @@ func (r *preambleLimiter) Read(p []byte) (int, error) {
 
 func (s *source) hasRequests() bool { return s.entries+s.filtered > 0 }
 
+// newSource detects the compression, the encoding and the line ends of a log.
 func newSource(log Log, p *parser) (*source, error) {
 	s := &source{name: printable(log.Name), parser: new(*p), resolution: time.Second}
 	r := bufio.NewReaderSize(&preambleLimiter{Reader: log, source: s}, maxLine)

@@ -10,7 +10,7 @@ import (
 type tally struct {
 	requests int64
 	callers  hashMap[uint32]
-	leaders  []leader // in the order of the report
+	leaders  []leader // leaders are in the order of the report.
 }
 
 type leader struct {

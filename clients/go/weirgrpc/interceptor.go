@@ -74,6 +74,7 @@ func StreamServerInterceptor(client *weir.Client, options Options) grpc.StreamSe
 // permitKey is the key under which weir.PermitFrom looks.
 var permitKey = (*weir.Permit)(nil)
 
+// limit asks weir about a call or stream, and runs serve if it is allowed or not limited.
 func (o *Options) limit(ctx context.Context, client *weir.Client, method string, message any, serve func(*call) error) error {
 	request := o.request(ctx, method, message)
 	if request == nil {
