@@ -25,19 +25,22 @@ var verdict = []struct {
 	words string
 	rows  map[string]outcome
 }{
-	{"**With its clients, which batch requests, weir has about the throughput of a Redis script,", map[string]outcome{batchedRow: level}},
 	{
-		"or more.**",
+		"**With weir's client libraries, which batch requests, its throughput is about that of a Redis script,",
+		map[string]outcome{batchedRow: level},
+	},
+	{
+		"or higher.**",
 		map[string]outcome{
 			chatRows + batchedRow: farAbove, withPrimary + chatRows + batchedRow: farAbove, withPrimary + batchedRow: farAbove,
 		},
 	},
 	{
-		"It has more than Redis Cluster and Gubernator.",
+		"It is also higher than that of Redis Cluster and Gubernator.",
 		map[string]outcome{"Redis Cluster, " + throughput64.name: farAbove, "Gubernator, " + throughput64.name: farAbove},
 	},
 	{
-		"If a request's counts are on two nodes, weir is **slower than the script in latency, and without batches.**",
+		"If a request's counts are on two nodes, weir has **higher latency than the script, and lower throughput without batches.**",
 		map[string]outcome{singleRow: below, latencyRow: above},
 	},
 	{
