@@ -73,7 +73,8 @@ func newWorld(t *testing.T, rules string) *world {
 		Policy: w.parse(policy.Policy{}, rules), Keys: policy.NewKeys([16]byte{}, ring.Partitions), Cluster: w.startCluster(), Now: w.clock.Now,
 	})
 	w.must(err)
-	w.front = New(Config{Limiter: w.limiter, Headers: true, Log: slog.New(slog.DiscardHandler), Observe: func(bool, bool, time.Duration) {}})
+	ignore := func(bool, bool, time.Duration) {}
+	w.front = New(Config{Limiter: w.limiter, Headers: true, Log: slog.New(slog.DiscardHandler), Observe: ignore})
 	w.front.Serve(w.net.Listen("n1:8082"))
 	w.conn, err = grpc.NewClient("passthrough:///n1:8082", grpc.WithContextDialer(w.net.Dialer("gateway")), grpc.WithTransportCredentials(insecure.NewCredentials()))
 	w.must(err)

@@ -34,7 +34,8 @@ func placeOf(c *leaky.Check) string { return fmt.Sprintf("%d/%016x", c.Partition
 func TestHashesOfCallersNeverChange(t *testing.T) {
 	bearer := policy.CredentialBearer
 	pin.Equal(t, "the hash of a blocked network", pinnedKeys.Subnet(netip.MustParseAddr("192.0.2.1")), 0x77a541a1ef6c3dbf)
-	pin.Equal(t, "the hash of all bearer tokens", pinnedKeys.GroupHash(&policy.Caller{Account: "a", Credential: &bearer}), 0x72b655cdfb46ae90)
+	allTokens := pinnedKeys.GroupHash(&policy.Caller{Account: "a", Credential: &bearer})
+	pin.Equal(t, "the hash of all bearer tokens", allTokens, 0x72b655cdfb46ae90)
 }
 
 func TestKeysOfRareCountsNeverChange(t *testing.T) {

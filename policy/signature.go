@@ -70,7 +70,8 @@ func (s signature) describe() string {
 
 func (p *Policy) operationSignatures() (signatures []signature) {
 	for _, r := range p.OperationRules {
-		c := signature{Name: r.Label, Kind: r.Kind.String(), Key: keyText(r.Key, r.KeyParams), Namespace: r.namespace, counterName: r.Counter}
+		c := signature{Name: r.Label, Kind: r.Kind.String(), Key: keyText(r.Key, r.KeyParams), Namespace: r.namespace}
+		c.counterName = r.Counter
 		switch {
 		case r.SlowMode:
 			c.Kind = "slow mode"

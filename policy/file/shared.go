@@ -101,7 +101,8 @@ func (r *reader) sharedBuckets(v *value) {
 // bucketsOfDefaults returns the buckets that the file may share, or nil after an error.
 func (r *reader) bucketsOfDefaults(v *value) map[string]*policy.Bucket {
 	if r.defaults == nil {
-		r.addError(v.line, "%s is only for the files beside %s, and needs --policy to name their folder; otherwise declare these buckets here",
+		r.addError(v.line, "%s is only for the files beside %s, and needs --policy to name their folder; "+
+			"otherwise declare these buckets here",
 			v.name, DefaultFile)
 		return nil
 	}
@@ -126,7 +127,8 @@ func (r *reader) sharedBucket(item *value, defaults map[string]*policy.Bucket) *
 		r.addError(item.line, "%s has no bucket %q; %s", DefaultFile, item.text, remedy)
 		return nil
 	case slices.Contains(b.Key, policy.KeyRoute):
-		r.addError(item.line, "the bucket %q counts by route, so it would mix the routes of several files; declare it in each of them", b.Name)
+		r.addError(item.line, "the bucket %q counts by route, so it would mix the routes of several files; declare it in each of them",
+			b.Name)
 		return nil
 	case r.namespace == "":
 		r.policy.Buckets = append(r.policy.Buckets, b)

@@ -136,7 +136,8 @@ func (fs *flows) answer(now int64, s share, trip, late time.Duration) {
 	f := s.flow
 	othersQueue := fs.queueBeside(f, now-int64(trip))
 	freed := int(max(s.end-f.freed, 0))
-	f.window.measure(now, sample{trip: trip, load: s.load, took: time.Duration(now - s.since), freed: freed, othersQueue: othersQueue}, late)
+	took := time.Duration(now - s.since)
+	f.window.measure(now, sample{trip: trip, load: s.load, took: took, freed: freed, othersQueue: othersQueue}, late)
 	if freed > 0 { // Otherwise the answer shows nothing about the batches that are under way.
 		f.freed = s.end
 		f.quietSince = now
