@@ -28,9 +28,10 @@ import (
 
 // Config configures a Limiter.
 type Config struct {
-	Policy  *policy.Policy
+	Policy *policy.Policy // Policy has the limits that apply until [Limiter.SetPolicy] replaces them.
+	// Keys hashes the keys of counts with the cluster's secret. It must be equal on all nodes, or they would use different counts.
 	Keys    policy.Keys
-	Cluster *cluster.Cluster
+	Cluster *cluster.Cluster // Cluster is this node's part of the cluster, which stores the counts, overrides and blocks.
 	Now     func() time.Time // Now is the wall clock, for periods, overrides and X-RateLimit-Reset. The default is time.Now.
 
 	// Changed is called after a new policy, and after an edit of a calendar by any node. Its argument says what the change does to
@@ -45,16 +46,23 @@ type Config struct {
 
 // Limiter decides requests. It is safe for concurrent use.
 type Limiter struct {
-	engine    *engine.Engine
+	engine *engine.Engine // engine has the policy in force, and sends checks to the nodes that hold their counts.
+	// customers serves the methods for operators, such as overrides and usage, and keeps the log of refusals.
 	customers *customers.Service
-	texts     catalogue
-	notified  func(Event)              // notified is Config.Notify. It may be nil.
-	observer  atomic.Pointer[Observer] // observer is nil until [Limiter.SetObserver] is called.
+	texts     catalogue // texts has the messages of refusals by locale, so that a visitor reads them in its own language.
+	// notified is Config.Notify, which is called when a count reaches a threshold of its bucket. It may be nil.
+	notified func(Event)
+	// observer is called for each take with its caller and result, so that operators can see who is busy or refused. It is nil
+	// until [Limiter.SetObserver] is called.
+	observer atomic.Pointer[Observer]
 
 	checkOutcomes engine.Outcomes // checkOutcomes counts the results of takes from the limits that callers supply.
 	blocked       atomic.Uint64   // blocked counts the takes that an operator's block has refused.
-	rejections    rejections
-	// longPeriods becomes true for good when a caller supplies a period, or a fixed or rolling window, of a day or more.
+	// rejections counts the takes that were invalid because they lacked a value for the key of a limit. No bucket counts such
+	// takes, so these numbers show operators that an API server omits a field.
+	rejections rejections
+	// longPeriods becomes true for good when a caller supplies a period, or a fixed or rolling window, of a day or more. The policy
+	// does not show such limits, so the node learns from this field that it must warn if it has no snapshot to keep them.
 	longPeriods atomic.Bool
 }
 

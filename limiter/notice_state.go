@@ -45,19 +45,26 @@ func (s noticeState) isArmed() bool           { return s%generationStep == 0 }
 func (s noticeState) isSet() bool             { return s%generationStep >= setStep }
 
 // noticeCounter is the counter that stores a [noticeState], as one request has read it.
+//
+// A notice reports that a count has reached a percentage of its limit. Its state is a counter, so that only one node sends it.
 type noticeCounter struct {
 	check leaky.Check // check reads the counter, and changes nothing.
-	value noticeState // value is what the request has read, plus the changes that it and earlier requests of its stage are about to make.
+	// value is what the request has read, plus the changes that it and the earlier requests decided together with it are about to
+	// make.
+	value noticeState
 }
 
 // watch is one threshold of one check, with the states of its notice.
+//
+// A notice reports that a count has reached the threshold. Its states are stored as counters, so that it is sent only once.
 type watch struct {
 	step    int // step is the check's index in the plan's Periods.
 	percent int // percent is the threshold, as a percentage of the limit.
 	// sent says whether the notice has been sent under this limit, and above whether the customer has stayed at or above the
 	// threshold since.
 	sent, above noticeCounter
-	read        bool // read is true if a node has answered for both states.
+	// read is true if a node has answered for both states. Otherwise the request neither changes them nor sends the notice.
+	read bool
 }
 
 // raise adds units to the local value, and returns the take that does the same at the holder. That take is refused if the stored

@@ -56,14 +56,16 @@ func (l *Limiter) ObserveCall(took time.Duration) {
 // noCaller stands for the caller of checks and descriptors, which have none.
 var noCaller policy.Caller
 
-// take is a decided take, whether it concerns a route, an operation, checks or descriptors.
+// take is a decided take, whether it concerns a route, an operation, checks or descriptors. It has what the statistics, the
+// [Observer] and the log of refusals need.
 type take struct {
-	outcomes []txn.Outcome
-	caller   uint64 // caller is the hash by which operators can block the caller, or 0.
-	degraded bool
-	// unlisted is the take's namespace, followed by the shape of its route. It is empty unless the route falls to "*".
+	outcomes []txn.Outcome // outcomes has the result of each limit, for the statistics of that limit.
+	caller   uint64        // caller is the hash by which operators can block the caller, or 0.
+	degraded bool          // degraded is true if a failure in the cluster may have made the answer less exact.
+	// unlisted shows operators which routes the policy lacks. It is the take's namespace, followed by its route with * in place of
+	// possible IDs and secrets. It is empty unless the route falls to "*", the entry for all routes that are not listed.
 	unlisted []byte
-	refused  *customers.Refused // refused is nil if the take is allowed.
+	refused  *customers.Refused // refused describes the refusal for the log. It is nil if the take is allowed.
 }
 
 // observeTake adds a take to the statistics of its buckets, passes it to the observer, and logs its refusal. counter returns the

@@ -22,9 +22,11 @@ import (
 func countsOverage(b *policy.Bucket) bool { return b.Shadow && (b.Report || b.Notify != nil) }
 
 // overage is a check whose bucket counts served requests beyond its limit.
+//
+// A holder counts no take beyond the limit, so such a check runs under the highest limit, unless it has a penalty.
 type overage struct {
 	at   int        // at is the index of the check in the plan.
-	rule leaky.Rule // rule is the check's true rule, from before liftLimits.
+	rule leaky.Rule // rule is the check's true rule, from before liftLimits. The outcome is recomputed under it afterwards.
 }
 
 // withLimit returns the rule of a period with another limit, and the same end.

@@ -66,10 +66,10 @@ func (l *Limiter) resolvePeriods(ctx context.Context, p *engine.InForce, items [
 	return items
 }
 
-// periodOf is one period of one request.
+// periodOf is one period of one request, for which this node has proposed an end that the partition's owner has yet to confirm.
 type periodOf struct {
 	item *Item
-	step *policy.PeriodStep
+	step *policy.PeriodStep // step is the period in the plan of item. It has the proposal, and is bound to the owner's choice.
 }
 
 // hasCountOf reports whether the request counts under the same key as another request's period.

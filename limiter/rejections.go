@@ -12,7 +12,8 @@ import (
 // rejections counts the takes that were invalid because they lacked a value for a limit. Its keys come from the policy, so
 // callers cannot make it grow.
 type rejections struct {
-	counts sync.Map // counts maps a policy.Lack to an *atomic.Uint64.
+	// counts maps a policy.Lack, which is a limit with the missing field, to the number of such takes, an *atomic.Uint64.
+	counts sync.Map
 }
 
 // add counts a request that has failed, if it is a take that lacks a value for a limit.

@@ -40,7 +40,7 @@ type catalogue map[string]*texts
 
 // texts holds the texts of one locale by key.
 type texts struct {
-	language language.Tag
+	language language.Tag                 // language selects the rules by which a number gets its plural form.
 	plain    map[string]string            // plain has the texts that have one form.
 	counted  map[string]map[string]string // counted has the texts with a number, by key and then by the number's [pluralForm].
 }

@@ -18,10 +18,10 @@ import (
 
 // Descriptor is one property of a request that a gateway sends in Envoy's protocol, such as its user or its path.
 type Descriptor struct {
-	Entries []Entry
+	Entries []Entry      // Entries has the keys and values that lead to a rule of the domain, and identify the count.
 	Action  leaky.Action // Action is Take, Charge or Refund.
-	Hits    int64
-	Own     *leaky.Rule // Own is a result of [Unit.Rule] that replaces the domain's rule with all its settings. It may be nil.
+	Hits    int64        // Hits is the number of units to take, charge or refund.
+	Own     *leaky.Rule  // Own is a result of [Unit.Rule] that replaces the domain's rule with all its settings. It may be nil.
 }
 
 // Entry is one key of a descriptor, with its value.
@@ -37,8 +37,9 @@ func (e Entry) label() string {
 
 // DescriptorPlan has the rule and the check that decide a descriptor. The zero value means that no limit applies.
 type DescriptorPlan struct {
-	Rule  *DescriptorRule // Rule is nil if the descriptor has its own limit.
-	Check leaky.Check     // Check is zero if the rule is unlimited.
+	// Rule is the domain's rule that the descriptor has matched. It is nil if the descriptor has its own limit.
+	Rule  *DescriptorRule
+	Check leaky.Check // Check identifies the count, and has the limit and the hits. It is zero if the rule is unlimited.
 }
 
 // Counts reports whether the descriptor has a bucket.

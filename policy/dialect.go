@@ -17,26 +17,31 @@ import (
 
 // keying holds the facts about a bucket's key that each request needs. [keyingOf] derives them once, when the policy is loaded.
 type keying struct {
-	// rank orders a route's buckets for a request that can wait. It is 2 for an enforced bucket with Wait, or else 1 with [ByEmail],
-	// or else 0.
+	// rank orders a route's buckets for a request that can wait, so that the buckets that delay it are neighbours, and come last.
+	// It is 2 for an enforced bucket with Wait, or else 1 with [ByEmail], or else 0.
 	rank        uint8
-	optional    bool     // optional is true if a request that lacks a part of the key skips the bucket.
-	needsCaller bool     // needsCaller forbids a request with neither account nor address, except in shadow mode.
-	ofCaller    bool     // ofCaller is true if Key contains the caller, or is nil. Only the flags of an account then count.
-	ofAccount   bool     // ofAccount is true if the key can contain the account, so that the account's overrides apply.
-	params      []string // params has the params of the key, followed by the other placeholders of the name.
+	optional    bool // optional is true if a request that lacks a part of the key skips the bucket.
+	needsCaller bool // needsCaller forbids a request with neither account nor address, except in shadow mode.
+	ofCaller    bool // ofCaller is true if Key contains the caller, or is nil. Only the flags of an account then count.
+	ofAccount   bool // ofAccount is true if the key can contain the account, so that the account's overrides apply.
+	// params has the params of the key, followed by the other placeholders of the name. The overrides of their values apply.
+	params []string
 
-	// shape is the hash of the bucket's name, key and length, by which names refer to it. It is 0 without a period.
-	shape    uint64
-	nameHash uint64 // nameHash is the hash of the bucket's name, for the field Bucket of its penalties.
+	// shape is the hash of the bucket's name, key and length, by which the records of customers' periods refer to it. It is 0
+	// without a period.
+	shape uint64
+	// nameHash is the hash of the bucket's name. Each penalty carries it, so that holders can count penalties by bucket.
+	nameHash uint64
 
-	// windows has the windows in the keys of the bucket's plans, its own first. It is nil if all plans have the same.
+	// windows has the windows in the keys of the bucket's plans, its own first. A check looks under each, so that a customer who
+	// changes plans keeps its count. It is nil if all plans have the same.
 	windows       []time.Duration
 	ordinary      choice // ordinary is the limit of a request without flags, limits and overrides.
-	byCallerAlone bool   // byCallerAlone is true if the caller is the only part of the key.
+	byCallerAlone bool   // byCallerAlone is true if the caller is the only part of the key, so that the caller's hash can be reused.
 	anonymousOnly bool   // anonymousOnly is true if the key has the part anonymous, so that accounts skip the bucket.
 
-	// namesNoCaller is true if the key has only params and the route, so that several callers spend one count.
+	// namesNoCaller is true if the key has only params and the route, so that several callers spend one count. By default, refused
+	// requests then spend nothing in it, unless the bucket has block_for or is in shadow mode.
 	namesNoCaller bool
 }
 

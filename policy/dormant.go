@@ -13,14 +13,16 @@ import (
 	"weir/internal/records/names"
 )
 
-// dormant is what a policy remembers of its unavailable namespaces.
+// dormant is what a policy remembers of its unavailable namespaces, for which the node has no valid file. Their counts stay, so
+// snapshots must keep the settings under which they were counted, to compare them with the file once it is valid.
 type dormant struct {
-	// windows has the windows of all rules that the policy lacks, because their IDs do not reveal a namespace.
+	// windows has the present and former windows of rules, by which their counts are found. It has those of all rules that the
+	// policy lacks, because their IDs do not reveal a namespace.
 	windows windowHistory
-	// signatures describes the periods and long quotas, and unreported names those of the periods that lack report.
+	// signatures has the settings on which the counts of the periods and long quotas depend, to notice an edit that restarts them.
 	signatures []signature
-	unreported []string
-	// quotas has the same quotas, in the form that [Policy.DormantQuotas] returns.
+	unreported []string // unreported names those of the periods that lack report, to notice an edit that adds it.
+	// quotas has the same quotas as signatures, in the form that [Policy.DormantQuotas] returns.
 	quotas []DormantQuota
 }
 
@@ -74,13 +76,17 @@ func (p *Policy) keepDormantSignatures(earlier []signature, unreported []string)
 }
 
 // DormantQuota is a period or a long quota that an unavailable namespace had when the node last knew its file.
+//
+// The node still holds its counts, and must mark its lists of usage as incomplete if it loses them.
 type DormantQuota struct {
-	Name   string // Name is the name that operators know.
-	ID     BucketID
-	Period calendar.Period // Period is zero for a fixed or rolling quota.
-	Report bool            // Report can be true only with a Period.
+	Name string // Name is the name that operators know.
+	// ID is a hash of the settings on which the quota's counts depend. It keeps the quota from being taken for a replaced one.
+	ID BucketID
+	// Period is the calendar that says when the quota's periods end. It is zero for a fixed or rolling quota.
+	Period calendar.Period
+	Report bool // Report is true if the quota has lists of usage. It can be true only with a Period.
 
-	shape uint64 // shape is the number by which names refer to the quota, or 0 if it has no period.
+	shape uint64 // shape is the hash by which the records of customers' periods refer to the quota, or 0 if it has no period.
 }
 
 // Has reports whether a name belongs to the quota.

@@ -16,7 +16,7 @@ import (
 // still have their names from the file.
 type File struct {
 	Content Policy
-	Source  []byte
+	Source  []byte // Source is the text of the file, from which the policy's hash is computed.
 	// IsGone is true for the last version of a file that has been removed from its folder.
 	IsGone bool
 }

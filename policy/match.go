@@ -6,11 +6,16 @@ import (
 
 // matcher finds the route for a method and a path. Proxies need it, because they do not know the route's name.
 type matcher struct {
-	prefixes []prefix           // prefixes has index.php, followed by the prefixes that the policy strips from paths.
+	// prefixes has what is stripped from the start of a path before matching: index.php, followed by the policy's strip_prefixes.
+	prefixes []prefix
 	roots    map[string]*branch // roots has a tree of routes for each method. Each tree also has the routes of AnyMethod.
-	suffixes map[string]bool    // suffixes has the suffixes of all parameters, such as .json.
+	// suffixes has the suffixes of all parameters, such as .json. When fillPattern puts values into a framework's route name, it
+	// keeps only these suffixes. Matching itself does not use them.
+	suffixes map[string]bool
 
-	scriptDepth int // scriptDepth is the most segments that a path can have up to a script with a route. It is 0 without such a route.
+	// scriptDepth is the most segments that a path can have up to a script with a route. It bounds the search for such a script in
+	// the middle of a path, as in /login.php/x, and is 0 without such a route.
+	scriptDepth int
 }
 
 // AnyVersion matches a segment such as v1 in a prefix.

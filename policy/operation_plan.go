@@ -57,19 +57,22 @@ func (a Action) concerns(rule *OperationRule) bool {
 type OperationPlan struct {
 	Namespace *Namespace // Namespace is the namespace whose settings apply.
 
-	Action   Action
-	Checks   []RuleCheck // Checks is in the order of the rules. If it is empty, the request is allowed.
-	SlowMode bool        // SlowMode is true if the operation has slow mode, which the answer to a peek describes.
-	Bypass   bool        // Bypass is true if the caller is exempt from slow mode.
-	Path     string      // Path is the form field that the request names. If it is empty, a refusal names the rule's.
-	Lack     Lack        // Lack is set with an error whose cause is a missing value for a key.
+	Action Action
+	Checks []RuleCheck // Checks is in the order of the rules. If it is empty, the request is allowed.
+	// SlowMode is true if the operation has a cooldown whose length each request brings. A peek's answer describes it.
+	SlowMode bool
+	Bypass   bool   // Bypass is true if the caller is exempt from slow mode.
+	Path     string // Path is the form field that the request names. If it is empty, a refusal names the rule's.
+	Lack     Lack   // Lack names the rule and the field if planning has failed because a value for a key is missing, for statistics.
 }
 
 // RuleCheck pairs a rule with the check of its count.
 type RuleCheck struct {
 	Rule  *OperationRule
 	Check leaky.Check
-	Tries *leaky.Check // Tries is nil unless the rule is a lockout that also counts tries, see [OperationRule.CountsTries].
+	// Tries counts a lockout's tries as they begin, because guesses that arrive together would all pass before the first failure is
+	// reported. It is nil unless the rule is such a lockout, see [OperationRule.CountsTries].
+	Tries *leaky.Check
 }
 
 // PlanOperation returns the checks that decide a request about an operation of the policy.
@@ -154,12 +157,14 @@ func (o *Operation) validateSubject(s *Subject) error {
 type operationPlanner struct {
 	policy    *Policy
 	namespace *Namespace
-	keys      Keys
+	keys      Keys // keys hashes the keys of the counts with the cluster's secret.
 	action    Action
 	delay     time.Duration // delay is the delay of the action impose, and 0 for other actions.
-	subject   *Subject
-	params    Params
-	isIgnored bool // isIgnored is true if the namespace is in test mode, and the request does not ask to enforce limits.
+	subject   *Subject      // subject has the request's account, address and other values for the rules' keys.
+	params    Params        // params has the request's values for the key parts params.NAME.
+	// isIgnored is true if the namespace is in test mode, and the request does not ask to enforce limits. A take or a peek then
+	// skips the rules with OffDisabled.
+	isIgnored bool
 	lack      Lack // lack is set if checks fails because the request lacks a value for a key.
 }
 

@@ -21,14 +21,17 @@ import (
 // maxReceipt is the greatest length of a receipt, in bytes.
 const maxReceipt = 1024
 
-// A spending is what a take has spent in one count.
+// A spending is what a take has spent in one count. A receipt carries it to the refund, so that an edit of the cost or the limit in
+// between changes nothing.
 type spending struct {
 	bucket *Bucket // bucket is nil in a spending that was read from a receipt.
-	count  uint64  // count identifies the count by its [Keys.countID].
-	units  int64
-	limit  int64 // limit is the limit under which the units were taken.
+	// count is a hash that identifies the count, see [Keys.countID]. A refund applies only if its request leads to the same one.
+	count uint64
+	units int64
+	limit int64 // limit is the limit under which the units were taken. In a bucket that drains, it gives the worth of a unit.
 
-	// window and keyWindow are the windows of the take's rule and of its key. They are 0 unless the bucket drains.
+	// window is the window of the take's rule, and keyWindow is the one in its key, by which the refund finds the count. They are 0
+	// unless the bucket drains.
 	window, keyWindow time.Duration
 }
 

@@ -11,15 +11,17 @@ import (
 // Replacement describes an edit that has given a quota another name, key, kind or length. All its customers then start again from
 // 0. Their old counts remain in memory, but the new bucket does not find them.
 type Replacement struct {
+	// Old and New identify the quota before and after the edit, each by a hash of the settings on which its counts depend.
 	Old, New BucketID
 	// Bucket is the name of the new bucket.
 	Bucket string
 	// OldText describes the old quota in the words of the policy file, so that an operator can change back.
 	OldText string
 
-	// period is the old quota's calendar. It is zero for fixed and rolling, and if the node does not know the calendar.
+	// period is the old quota's calendar, which says when its counts end. It is zero for fixed and rolling, and if the node does
+	// not know the calendar.
 	period calendar.Period
-	// length is the length of the old quota's period or span.
+	// length is the length of the old quota's period or span. Without a period, the old counts end so long after the edit.
 	length time.Duration
 }
 

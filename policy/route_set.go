@@ -7,6 +7,8 @@ const anySegment = "<any>"
 
 // A RouteSet recognizes the requests for some routes without knowing the rest of their policy, such as its strip_prefixes. In
 // doubt, it reports a match.
+//
+// Its field routes is a namespace that has only a matcher for these routes, which skips any prefix of a path.
 type RouteSet struct{ routes Namespace }
 
 // NewRouteSet returns the set of these routes.

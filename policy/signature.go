@@ -14,9 +14,9 @@ import (
 // changes [Policy.After] bridges. An edit that changes the signature makes the counts start again from 0. Operators read the
 // texts, and snapshots store them, so the texts must not change.
 type signature struct {
-	Name   string `json:"name"`
-	Kind   string `json:"kind"`
-	Key    string `json:"key"`
+	Name   string `json:"name"`             // Name is the name of the bucket, or the label of the rule.
+	Kind   string `json:"kind"`             // Kind says how it counts, such as window, period or lockout.
+	Key    string `json:"key"`              // Key has the parts of its key as the policy file spells them, such as [params.org].
 	Length int64  `json:"length,omitempty"` // Length is the length of a period in seconds, and 0 for other kinds.
 	Period string `json:"period,omitempty"` // Period is the period as the policy file has it.
 
@@ -28,7 +28,9 @@ type signature struct {
 	Namespace string `json:"namespace,omitempty"`
 	SharedBy  string `json:"shared_by,omitempty"`
 
-	counterName string // counterName is the field counter of an operation's rule, or "". Snapshots do not hold it.
+	// counterName is the name under which rules of operations share their counts, or "". Such a rule keeps its counts if it is
+	// renamed. Snapshots do not hold it.
+	counterName string
 }
 
 // signatures returns the signatures of all buckets and rules.

@@ -17,7 +17,7 @@ const (
 type wildcardMatcher struct {
 	value   string
 	scans   int                // scans counts the searches so far. The index is built only after scansBeforeIndex of them.
-	index   *suffixarray.Index // index is nil until it is needed.
+	index   *suffixarray.Index // index finds the literal parts of patterns in value without a scan. It is nil until it is needed.
 	offsets map[string][]int   // offsets has the sorted offsets of each part that the index has found.
 }
 

@@ -25,14 +25,17 @@ import (
 
 // Correction asks for a refund or a reset of one count. The JSON names are those of POST /v1/correct.
 type Correction struct {
-	Action string            `json:"action"` // Action is refund, reset, or peek, which only reads the count.
-	Bucket string            `json:"bucket"`
-	Key    map[string]string `json:"key"`
-	IP     string            `json:"ip"`    // IP is the address that the question to why had, if it had one.
-	Ends   string            `json:"ends"`  // Ends is the end of the count's period, in RFC 3339. A bucket without periods ignores it.
-	Units  *int64            `json:"units"` // Units is how many units to refund. It must be nil for the other actions.
+	Action string `json:"action"` // Action is refund, reset, or peek, which only reads the count.
+	Bucket string `json:"bucket"`
+	// Key has the values in the count's key by the names of their parts, such as org, as why and usage show them.
+	Key map[string]string `json:"key"`
+	// IP is the address that the question to why had, if it had one. Key shows no addresses, so a count by address needs it.
+	IP    string `json:"ip"`
+	Ends  string `json:"ends"`  // Ends is the end of the count's period, in RFC 3339. A bucket without periods ignores it.
+	Units *int64 `json:"units"` // Units is how many units to refund. It must be nil for the other actions.
 
-	// Flags and Limit are what the customer's requests bring. Only a rate limit needs them.
+	// Flags and Limit are the plan and the own limit that the customer's requests bring. Only a rate limit needs them, because it
+	// stores a fraction of its limit, so that the worth of a unit depends on them.
 	Flags []string `json:"flags"`
 	Limit *int64   `json:"limit"`
 }

@@ -22,17 +22,22 @@ import (
 // Service answers the operators of one node. It is safe for concurrent use. Package limiter forwards to some of its
 // methods, and documents those for programs.
 type Service struct {
-	History   *history.Log // History records the changes to customers, whom it names by [Service.SubjectHash].
+	// History records who has changed an override, a block or a count, when and why. It names customers by [Service.SubjectHash].
+	History *history.Log
+	// Previewer works out whom a change of the policy or of overrides would lock out or free, before it is made.
 	Previewer *preview.Previewer
 
 	// ShowsAccounts lets operators see the accounts of refused and busy callers, instead of only their hashes. The node
 	// keeps them in memory for ten minutes.
 	ShowsAccounts atomic.Bool
 
-	engine        *engine.Engine
-	refusals      *refusalLog
-	shadows       *refusalLog // shadows has the refusals of limits in shadow mode, which must not displace real refusals.
-	blockedParams sync.Map    // blockedParams has the subjects that have an override with BlockName.
+	engine *engine.Engine // engine has the policy in force and the overrides, and reads the counts.
+	// refusals has the requests that this node has refused in the last ten minutes, to show why a caller is limited.
+	refusals *refusalLog
+	shadows  *refusalLog // shadows has the refusals of limits in shadow mode, which must not displace real refusals.
+	// blockedParams is the set of the params' values, such as org=acme, that an override blocks. Its keys are of type Subject, and
+	// its values are nil. It lets BlockedParams list them without a pass over all overrides.
+	blockedParams sync.Map
 }
 
 // New returns the service of an engine. It takes part in restores, so call New before the cluster opens.

@@ -24,9 +24,9 @@ import (
 
 // Question has what an operator knows about a customer's requests.
 type Question struct {
-	Subjects []Subject
-	IP       string // IP is the address of a caller without an account. It is empty if it is unknown.
-	Bucket   string // Bucket restricts the question to one bucket, unless it is empty.
+	Subjects []Subject // Subjects has the account and the values of params, such as org=acme, that these requests have.
+	IP       string    // IP is the address of a caller without an account. It is empty if it is unknown.
+	Bucket   string    // Bucket restricts the question to one bucket, unless it is empty.
 }
 
 // Findings are the limits of a customer.
@@ -37,7 +37,8 @@ type Findings struct {
 	// It begins with "bearer tokens of applications" if an account has a counter for each of those.
 	// A name such as shop/* stands for all limits of a namespace for which this node has no valid file.
 	Unexamined []string
-	// Unconfirmed has the living members whose names and overrides have not arrived in time.
+	// Unconfirmed has the living members whose overrides and lists of customers have not arrived in time, so that Limits may be
+	// incomplete or outdated.
 	Unconfirmed []string
 	// HasRuleCounts means that the customer has a count in the rule of an operation. Limits has it only if it refuses.
 	HasRuleCounts bool
@@ -45,10 +46,11 @@ type Findings struct {
 
 // examiner reads the counters of one question.
 type examiner struct {
-	Question
-	*engine.Reader
-	engine *engine.Engine
-	routes map[*policy.Bucket][]RouteCost // routes has the routes that list each bucket, the cheapest first.
+	Question                      // Question names the customer whose limits an operator wants to see.
+	*engine.Reader                // Reader reads the counts, all under one policy and at one instant.
+	engine         *engine.Engine // engine has the overrides, and runs the peeks at the rules of operations.
+	// routes has the routes that list each bucket, the cheapest first, to find a route that costs more than is left.
+	routes map[*policy.Bucket][]RouteCost
 
 	hasRuleCounts bool // hasRuleCounts is true once examineOperations has found a count in the rule of an operation.
 }
@@ -203,8 +205,9 @@ func (r *examiner) fullest(counts iter.Seq[*engine.Count]) (limits []Standing, o
 // ranked is a count with what decides its place in [Findings].Limits.
 type ranked struct {
 	engine.Count
-	weight float64 // weight is the result of [examiner.weigh]. The heaviest count is shown first.
-	number int     // number is the count's position in the stream, which orders counts of equal weight.
+	// weight is the spent fraction of the limit, plus the seconds for which the count refuses. The heaviest count is shown first.
+	weight float64
+	number int // number is the count's position in the stream, which orders counts of equal weight.
 }
 
 // weigh returns the spent share of a counter, plus the seconds for which it refuses.

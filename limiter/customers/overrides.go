@@ -30,7 +30,7 @@ var ErrNoStorage = errors.New("a stop of all nodes would lose the override; " +
 
 // OverrideError says which override of a list is invalid.
 type OverrideError struct {
-	Index int
+	Index int // Index is the override's position in the list, from 0.
 	Err   *policy.FieldError
 }
 
@@ -43,7 +43,9 @@ func (e *OverrideError) Unwrap() error { return e.Err }
 type OverridesSet struct {
 	Added, Changed, Unchanged int
 	Capacity                  int // Capacity is how many more overrides the cluster could hold before this change.
-	cluster.Written               // Written is zero after [Service.CheckOverrides], which writes nothing.
+	// Written says how safely the change is stored, and how many members have not confirmed it. It is zero after
+	// [Service.CheckOverrides], which writes nothing.
+	cluster.Written
 }
 
 // SetOverrides adds or replaces overrides on all nodes. After an error nothing has changed.

@@ -50,25 +50,32 @@ func (sv *Service) prepareOverrides(ctx context.Context, author history.Origin, 
 // an unchanged override further down in the list, which has won so far. So that override gets a new time, too, unless it would
 // then overrule others.
 type preparation struct {
-	index           *override.Index // index has the stored overrides.
-	now             time.Time
-	inertParts      func(*Override) []*policy.FieldError
+	index *override.Index // index has the stored overrides.
+	now   time.Time       // now is the time that changed overrides get, and at which ended ones are recognized.
+	// inertParts returns the parts of an override that the policy cannot apply. A new or changed one must have none.
+	inertParts func(*Override) []*policy.FieldError
+	// validateSubject returns an error for a value that no request can have, such as an API key instead of its hash.
 	validateSubject func(Subject) *policy.FieldError
 
-	rest []Override // rest has the overrides of the list after the present one.
+	rest []Override // rest has the overrides of the list after the present one, which can still get a new time.
 
 	// These fields describe the overrides that have been added so far.
-	set      OverridesSet
+	set OverridesSet // set counts the added, changed and unchanged ones, for the result.
+	// subjects has the number and the times of each subject's overrides, which index does not show yet.
 	subjects map[Subject]subjectState
 	keys     map[string]bool // keys has the keys of the records so far, to detect an override that the list has twice.
 }
 
 // subjectState describes the overrides that a subject has after the write.
 type subjectState struct {
-	count  int       // count is the number of the subject's overrides, not counting a block.
-	latest time.Time // latest is the latest At among the overrides. It is zero if there are none.
+	count int // count is the number of the subject's overrides, not counting a block. It must not exceed maxPerSubject.
+	// latest is the latest At among the overrides, or zero if there are none. A changed override gets a later time, so that it wins
+	// even if another node's clock was ahead.
+	latest time.Time
 
-	raised []Override // raised has the stored overrides to which the list has given a later time so far, each with its former time.
+	// raised has the stored overrides to which the list has given a later time so far, each with its former time. An override
+	// further down in the list that has won against one of them may need a new time, too.
+	raised []Override
 }
 
 // wouldLose reports whether the stored override o has overruled another override, to which the list has since given a later time.

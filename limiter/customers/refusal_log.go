@@ -26,6 +26,7 @@ import (
 // word, as in GET /v1/users/*. An unlisted route name keeps its words and placeholders. With --show-accounts the log also has the
 // accounts, including those that shadow mode would refuse.
 type refusalLog struct {
+	// seed is for hashing the texts in the id of an entry, such as its route and bucket. The choice of a page does not use it.
 	seed                maphash.Seed
 	accounts, addresses [logPages]logPage
 }
@@ -58,19 +59,30 @@ type repeats struct {
 // logEntry is an entry of the log. It describes the refusals that have the same id in [repeats].
 type logEntry struct {
 	Refusal
-	caller  uint64 // caller is the hash of the caller. It is 0 if the request had no valid caller.
-	owner   uint64 // owner is the hash of the account, whatever the credential is. Without an account it is that of the caller.
-	address uint64 // address is the hash of the visitor's address if the bucket counts by it, and otherwise 0.
-	// wider is the hash of a wider block that would cover the caller: its network if it has no account, or all bearer tokens
-	// of the account if it uses one. It is 0 for other callers.
+	// caller is the hash of the caller, by which operators search for it and block it. It is 0 if the request had no valid caller.
+	caller uint64
+	// owner is the hash of the account, whatever the credential is, so that one search finds all its refusals. Without an account
+	// it is that of the caller.
+	owner uint64
+	// address is the hash of the visitor's address if the bucket counts by it, and otherwise 0. A search for the address finds the
+	// entry by it, even if the caller has an account.
+	address uint64
+	// wider is the hash of a wider block that would cover the caller: its network if it has no account, or all bearer tokens of the
+	// account if it uses one. It shows whether such a block still refuses, and is 0 for other callers.
 	wider     uint64
 	values    []uint64 // values has the hashes by which a [Search] finds the entry: up to maxValues of the key, and its placeholders.
 	blockedBy uint64   // blockedBy is the hash of the blocked param that has refused the latest request, or 0.
-	// bucket is the policy's bucket as it was at the latest refusal. It is nil for operations, checks and descriptors.
-	bucket   *policy.Bucket
-	check    leaky.Check  // check is the check that has refused the latest request. It is zero if no bucket has refused.
-	chosen   PeriodChoice // chosen has the facts that determined the period and the limit of check.
-	ownLimit bool         // ownLimit is true if check has no bucket in the policy, and its request has brought the limit.
+	// bucket is the policy's bucket as it was at the latest refusal, which shows whether an edit has restarted its counts since. It
+	// is nil for operations, checks and descriptors.
+	bucket *policy.Bucket
+	// check is the check that has refused the latest request. A peek with it shows whether that request would still be refused. It
+	// is zero if no bucket has refused.
+	check leaky.Check
+	// chosen has the request's time, billing day and plan, from which that peek gets its period and its present limit.
+	chosen PeriodChoice
+	// ownLimit is true if check has no bucket in the policy, and its request has brought the limit, so that the peek needs no
+	// policy.
+	ownLimit bool
 }
 
 func newRefusalLog() *refusalLog { return &refusalLog{seed: maphash.MakeSeed()} }
@@ -212,7 +224,8 @@ func (l *refusalLog) accountOf(caller uint64) string {
 	return ""
 }
 
-// refusedCustomer has the Account and the Params of an entry.
+// refusedCustomer has what an entry of the log says about its customer in clear text, for a search by a part of a name. account is
+// empty unless the node shows accounts. params has the params of the bucket's key as a URL's query, such as org=acme.
 type refusedCustomer struct{ account, params string }
 
 // customers returns what the entries say about customers in clear text.

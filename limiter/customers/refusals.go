@@ -30,21 +30,24 @@ type Refusal struct {
 	// Approximate means that the approximate count of a full node would refuse such a request now.
 	Approximate bool `json:"estimated,omitzero"`
 
-	// OfCustomer means that the count with that penalty has an account or a param in its key.
+	// OfCustomer means that the count with that penalty has an account or a param in its key, so that the role support may reset
+	// it.
 	OfCustomer bool `json:"of_customer,omitzero"`
 
 	// Oversized is the cost of the latest request, if that would be refused now although one unit would pass.
 	Oversized int64 `json:"oversized,omitzero"`
 
-	// Plain means that the latest request brought no flag of the bucket, no limit and no billing day.
+	// Plain means that the latest request brought no flag of the bucket, no limit and no billing day. So the limit that weir
+	// assumes for the customer is the real one.
 	Plain bool `json:"plain,omitzero"`
 
 	// Params are the parts params.NAME of the bucket's key, in the form of a URL's query. They are left
 	// out if they are long, or if one may be an e-mail address.
 	Params string `json:"params,omitempty"`
 
-	// Shadow means that the limit is in shadow mode, and would have refused. Only such a refusal has a CallerHash.
-	Shadow     bool   `json:"shadow,omitzero"`
+	// Shadow means that the limit is in shadow mode, and would have refused.
+	Shadow bool `json:"shadow,omitzero"`
+	// CallerHash is the hash by which operators see the caller, in hex. Only a refusal with Shadow has it.
 	CallerHash string `json:"caller_hash,omitzero"`
 
 	// Namespace is that of the request. It is empty for the default one.

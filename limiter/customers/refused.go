@@ -19,19 +19,22 @@ import (
 // Refused is a request that has just been refused. The log copies what it keeps, so the request's strings may
 // change after [Service.NoteRefusal].
 type Refused struct {
-	Reason     engine.Reason
-	Namespace  string // Namespace is that of the request. It is empty for the default one.
-	Route      string
-	Unlisted   []byte // Unlisted is the shape of a route that falls to "*". It replaces Route unless it is empty.
-	Credential string
-	From       *policy.Caller
-	Caller     uint64 // Caller is the hash of From, which covers account, credential and application. The log computes it if it is 0.
+	Reason    engine.Reason
+	Namespace string // Namespace is that of the request. It is empty for the default one.
+	Route     string
+	// Unlisted is a route that the policy does not list, with * in place of possible IDs and secrets. It replaces Route unless it
+	// is empty.
+	Unlisted   []byte
+	Credential string // Credential is the kind of the account's credential, such as session. It is empty without an account.
+	// From has the account and the address of the caller. It is empty, but not nil, for checks and descriptors.
+	From   *policy.Caller
+	Caller uint64 // Caller is the hash of From, which covers account, credential and application. The log computes it if it is 0.
 
 	// These fields are set only if a bucket has refused.
 	Bucket   string
 	OfPolicy *policy.Bucket // OfPolicy is the policy's bucket. It is nil for operations, checks and descriptors.
-	Check    *leaky.Check
-	Chosen   PeriodChoice
+	Check    *leaky.Check   // Check is the check that has refused. The log peeks with it later, to see whether it still refuses.
+	Chosen   PeriodChoice   // Chosen has the request's time, billing day and plan, from which that peek gets its period and limit.
 	OwnLimit bool           // OwnLimit is true if the bucket is not in the policy, and the request has brought its limit.
 	Values   []policy.Entry // Values has the values in the bucket's key, besides the caller.
 
@@ -41,20 +44,24 @@ type Refused struct {
 	// BlockedAmong has the params of the request if an operator has blocked one of them.
 	BlockedAmong policy.Params
 
-	showsAccount bool             // showsAccount is true if the entry may keep the account in clear text.
-	blockedBy    uint64           // blockedBy is the hash of the blocked param in BlockedAmong, or 0.
-	parts        []policy.KeyPart // parts has the parts of the key. It is nil for checks and descriptors.
+	showsAccount bool   // showsAccount is true if the entry may keep the account in clear text.
+	blockedBy    uint64 // blockedBy is the hash of the blocked param in BlockedAmong, or 0.
+	// parts has the kinds of the key's parts, which show whether it counts by address. It is nil for checks and descriptors, whose
+	// Values then stay hashes.
+	parts []policy.KeyPart
 }
 
-// PeriodChoice has the facts that determined the period and the limit of a request.
+// PeriodChoice has the facts that determined the period and the limit of a refused request, so that weir can later work out whether
+// it would still be refused.
 type PeriodChoice struct {
-	At         int64 // At is the time of the request, in Unix seconds.
-	BillingDay int
-	Claim      policy.Claim
+	At         int64        // At is the time of the request, in Unix seconds.
+	BillingDay int          // BillingDay is the day on which the request said that monthly periods start, or 0.
+	Claim      policy.Claim // Claim is the plan or the limit that the request stated for the bucket.
 
-	// These fields are set only if the period has a name.
-	Key  uint64 // Key is the fingerprint of the period's counter.
-	Ends int64  // Ends is the end of the period, in Unix seconds.
+	// Key is the fingerprint of the period's counter, by which the record of the customer's present plan is found. Key and Ends are
+	// set only if the period has a name, which is such a record.
+	Key  uint64
+	Ends int64 // Ends is the end of the period, in Unix seconds.
 }
 
 // SetKey notes the key of a bucket or an operation's rule, and the params that it names.

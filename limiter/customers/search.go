@@ -64,11 +64,11 @@ func fold(text string) string {
 
 // search keeps the first subjects that contain a text.
 type search struct {
-	text  string // text is what a value must contain, after [fold].
-	limit int
+	text  string // text is what a value must contain, in lower case and without accents.
+	limit int    // limit is the most subjects to keep.
 
-	pacer fair.Pacer
-	found []match // found has the best matches so far, at most limit, sorted and without repetitions.
+	pacer fair.Pacer // pacer makes a search of many subjects rest, so that it does not delay decisions.
+	found []match    // found has the best matches so far, at most limit, sorted and without repetitions.
 }
 
 type match struct {

@@ -23,9 +23,10 @@ import (
 // UsageList has counts, the fullest first. It takes 48 bytes for each.
 type UsageList struct {
 	Unread int // Unread is the number of counts for which no holder has answered. The list lacks them.
-	// Waiting is 0 unless the list may lack customers whose names this node does not have. It adds up four causes: the names that
-	// have no record yet, the dropped counts that may have had a name, the members in Unconfirmed, and the namespaces in
-	// Unavailable. So a program need test only this field, and must subtract those two lengths to get a number of customers.
+	// Waiting is 0 unless the list may lack customers whose names (the records by which it finds their counts) this node does not
+	// have. It adds up four causes: the names that have no record yet, the dropped counts that may have had a name, the members in
+	// Unconfirmed, and the namespaces in Unavailable. So a program need test only this field, and must subtract those two lengths
+	// to get a number of customers.
 	Waiting int
 	Omitted int // Omitted is the number of counts after the [UsageQuery].Top fullest.
 
@@ -39,20 +40,25 @@ type UsageList struct {
 	// ReportedLate has the buckets that may lack customers, because the period may have begun before report was added.
 	ReportedLate []string
 
-	policy    *policy.Policy
-	overrides *override.Index
-	// ended has the records of expired overrides that previous periods may have had. It is nil for a list of running periods.
+	policy    *policy.Policy  // policy is the policy under which the counts were read. At finds each row's bucket and period in it.
+	overrides *override.Index // overrides has the node's overrides, from which At works out each row's plan.
+	// ended has the records of expired overrides that previous periods may have had, so that At shows the plan of that time. It is
+	// nil for a list of running periods.
 	ended map[Subject][]records.Record
-	read  time.Time // read is when the reading of the counts began, by the engine's Now.
-	rows  []usageRow
-	parts []string // parts has the sorted names of the parts of the keys.
+	read  time.Time  // read is when the reading of the counts began, by the engine's Now. At shows the plan as of that instant.
+	rows  []usageRow // rows has the counts in a compact form, which At expands.
+	// parts has the sorted names of the parts of the keys, such as account and org, which are the columns of a table.
+	parts []string
 }
 
+// usageRow is one count of a [UsageList], in a compact form.
 type usageRow struct {
-	name        names.Name
-	fingerprint uint64 // fingerprint is that of name, so that sorting need not load the name.
+	name names.Name // name encodes the count's bucket, readable key and period.
+	// fingerprint is the hash of the count's key, which orders equally full rows. It is copied from name, so that sorting need not
+	// load the name.
+	fingerprint uint64
 	used, limit int64
-	unlimited   bool
+	unlimited   bool // unlimited is true if the customer's plan is unlimited. limit is then the highest that the bucket can have.
 }
 
 // UsagePosition is a place in a [UsageList]. It also has a meaning in a later list.

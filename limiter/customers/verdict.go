@@ -13,7 +13,7 @@ import (
 // Verdict says whether a customer's next request would be refused, at one unit or its route's cost, and by what. weir why and the
 // status page only put it into words.
 type Verdict struct {
-	State    State      `json:"state"`
+	State    State      `json:"state"`    // State is the answer in one word: blocked, limited, unsure or not_limited.
 	Limits   []Standing `json:"limits"`   // Limits has the limits that refuse, or may do so.
 	Refusals []Refusal  `json:"refusals"` // Refusals has the refusals that would recur, unless one of the Limits stands for them.
 }

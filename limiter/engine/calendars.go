@@ -112,10 +112,13 @@ func (e *Engine) dissenters() []ring.Member {
 	return slices.DeleteFunc(slices.Clone(view.Members()), func(m ring.Member) bool { return m.Policy == self.Policy })
 }
 
-// peerCalendars are the answers of other nodes.
+// peerCalendars are the answers of other nodes about the calendars of quotas, which say when periods end. Nodes must agree on them,
+// or a customer would have two counts in one period.
 type peerCalendars struct {
-	books    []calendar.Book // books has the calendars of each node that has answered.
-	complete bool            // complete is true if every member with another policy has answered.
+	books []calendar.Book // books has the calendars, with their edits, of each node that has answered.
+	// complete is true if every member with another policy has answered. Only then may this node conclude that no policy has the
+	// calendar in force any more, and replace it with its own.
+	complete bool
 }
 
 // exchangeCalendars sends this node's book to all others, and returns theirs.

@@ -11,6 +11,7 @@ import (
 
 // PolicyEdit describes for operators what an edit of the policy does to the counts of a bucket.
 type PolicyEdit struct {
+	// Kind says whether the bucket starts again from 0, keeps its counts under a new calendar, or follows other nodes' calendar.
 	Kind   EditKind
 	Bucket string    // Bucket is the name of a bucket, or the label of a rule.
 	Text   string    // Text continues a sentence that begins with Bucket.

@@ -31,8 +31,8 @@ import (
 
 // Config is the fixed part of an [Engine]. Only Edited may be nil.
 type Config struct {
-	Keys     policy.Keys
-	Cluster  *cluster.Cluster
+	Keys     policy.Keys      // Keys hashes the keys of counts with the cluster's secret, so that all nodes find the same counts.
+	Cluster  *cluster.Cluster // Cluster gives access to the other members, the replicated records and the blocks.
 	NewStore func() txn.Store // NewStore returns a store through which transactions reach the cluster.
 	Now      func() time.Time // Now is the wall clock.
 	Log      *slog.Logger
@@ -42,45 +42,74 @@ type Config struct {
 }
 
 // Engine has the policy in force on one node, and runs its transactions. It is safe for concurrent use.
+//
+// Counts are stored under hashes. So a bucket with report also keeps a name for each customer and period: a replicated record with
+// the readable key, from which lists of usage are made. A gap is a record that says that such a list lacks a customer or some
+// units.
 type Engine struct {
 	Config
 
-	// Overrides and Names follow the cluster's records. Other packages only read them.
+	// Overrides has operators' settings for single customers, and Names has the names, both indexed for decisions. They follow the
+	// cluster's records, and other packages only read them.
 	Overrides override.Index
 	Names     names.Index
 
-	Reloads Reloads
+	Reloads Reloads // Reloads counts the applied and the refused policies, for the metrics and the status.
 
-	waiting      waitingNames // waiting has the names without a record, whose counts this node has yet to look at.
-	churns       churns       // churns has the names that have changed lately, so that frequent writes can be postponed.
-	sweeps       sweeps       // sweeps says when this node next looks for unused names.
-	disturbances disturbances // disturbances says when a count of 0 could last be false.
-	drops        drops        // drops has the counts that this node has dropped, until it has looked up their names.
-	gaps         sync.Map     // gaps maps the key of each gap's record to the gap.
-	noted        sync.Map     // noted has the keys of the gaps whose records this node has queued, but not yet seen.
+	// waiting has the names without a record, because there was no capacity or the record was removed. The node reads their counts
+	// later, and records the names that are in use.
+	waiting waitingNames
+	churns  churns // churns has the names that have changed lately, so that frequent writes can be postponed.
+	// sweeps says when this node next looks for unused names, which it removes to free capacity for new customers.
+	sweeps sweeps
+	// disturbances says when a count of 0 could last be false, as while a member is away. Soon after that, the node must not remove
+	// a name just because its count reads 0.
+	disturbances disturbances
+	// drops has the counts that this node has dropped to free memory, until it has looked up their names and recorded the gaps.
+	drops drops
+	// gaps maps the key of each gap's record to the gap, so that lists of usage can say that they are incomplete.
+	gaps sync.Map
+	// noted has the keys of the gaps whose records this node has queued, but not yet seen, so that it queues each only once.
+	noted sync.Map
 
-	losses lossWatch // losses follows the lost counts. Only TidyNames uses it, so it has no lock.
+	// losses follows the counts that are lost, or whose nodes have not returned, to record gaps if they are still missing when
+	// their periods end. Only TidyNames uses it, so it has no lock.
+	losses lossWatch
 
-	// unlisted maps a newly reported bucket's name to the time.Time until which it may have running counts without names.
+	// unlisted maps a newly reported bucket's name to the time.Time until which it may have running counts without names. Until
+	// then, previews of changes must not assume that the names show all its customers.
 	unlisted sync.Map
-	// lateReports maps the key of each record about a late report to the time.Time at which it expires. See [Engine.IsReportedLate].
+	// lateReports has the buckets to which report was added while they had counts, so that lists of usage can warn that they may
+	// lack customers. It maps the key of each record about that to the time.Time at which it expires.
 	lateReports sync.Map
 
-	replacements sync.Map // replacements maps the key of each record about a replaced quota to its replacement.
-	lostRecords  lostRecords
-	gapRecords   gapRecords
-	misdirected  misdirected
+	// replacements has the edits that have made a running quota start again from 0, which nodes report as a fault. It maps the key
+	// of each record about such an edit to its replacement.
+	replacements sync.Map
+	// lostRecords has the reports of nodes that have started without their overrides and names, which are a fault unless a peer
+	// still has those.
+	lostRecords lostRecords
+	// gapRecords measures the records that lie among the names but are none, such as gaps, so that the capacity for names can be
+	// computed without them.
+	gapRecords gapRecords
+	// misdirected has the mistakes of recent calls that named no valid namespace, which the node shows as a fault.
+	misdirected misdirected
 
-	executors sync.Pool               // executors has idle values of *txn.Executor.
-	store     txn.Store               // store serves only calls of Lacks. Each executor has a store of its own.
-	inForce   atomic.Pointer[InForce] // inForce is the policy in force, for the default namespace. It is never nil.
+	executors sync.Pool // executors has idle values of *txn.Executor, which run transactions and are reused with their buffers.
+	// store serves only calls of Lacks, which spare the peeks at counts that are known not to exist. Each executor has a store of
+	// its own.
+	store   txn.Store
+	inForce atomic.Pointer[InForce] // inForce is the policy in force, for the default namespace. It is never nil.
 
-	Proxy atomic.Pointer[Proxy] // Proxy is nil unless the node runs inside weir proxy.
+	// Proxy says what the requests of the surrounding weir proxy can bring, so that answers to operators need not allow for other
+	// requests. It is nil unless the node runs inside weir proxy.
+	Proxy atomic.Pointer[Proxy]
 
 	changing sync.Mutex   // changing protects the fields below, and is held for each store to inForce.
-	edits    []PolicyEdit // edits has the latest edits of the policy, at most maxEdits and the oldest first.
+	edits    []PolicyEdit // edits has the latest edits of the policy, for operators to see: at most maxEdits, and the oldest first.
 
-	// compared is when the calendars were last learned or compared, by the wall clock. It is zero until LearnCalendars ends.
+	// compared is when the calendars of quotas were last learned from or compared with other nodes, by the wall clock. The next
+	// comparison prolongs the counts of extended periods whose former end has passed since. It is zero until LearnCalendars ends.
 	compared time.Time
 }
 

@@ -32,13 +32,18 @@ func CountsEnd(p *policy.Policy, at time.Time) time.Time {
 	return at.Add(longest)
 }
 
-// lossWatch is the state of [Engine.watchLosses].
+// lossWatch is the state of [Engine.watchLosses]. A loss is a time during which counts are missing, which ends at the latest with
+// their periods. If they are still missing then, the node records gaps, which mark the lists of usage of those periods as
+// incomplete.
 type lossWatch struct {
 	// absence treats the wait for members that have not returned as a loss. That wait can begin only when the node starts. absence is
 	// zero once no member is absent.
 	absence cluster.Loss
-	missing cluster.Loss // missing is the cluster's loss plus absence, as of the last call. It is zero if no counts were missing.
-	noted   time.Time    // noted is the end of the last loss whose gaps were recorded, or zero.
+	// missing is the cluster's loss plus absence, as of the last call, so that the next call can record its gaps even if it has
+	// ended meanwhile. It is zero if no counts were missing.
+	missing cluster.Loss
+	// noted is the end of the last loss whose gaps were recorded, so that they are recorded only once. It is zero before the first.
+	noted time.Time
 }
 
 func newLossWatch(p *policy.Policy, now time.Time) lossWatch {

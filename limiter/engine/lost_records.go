@@ -24,20 +24,22 @@ const (
 	lostRecordsKey    = lostRecordsPrefix + "%d %d"
 )
 
-// lostRecords is what a node knows about loss records.
+// lostRecords is what a node knows about loss records. A node writes one if it starts without its records, such as overrides. A
+// peer that still has the lost records removes the loss record. Otherwise it stays, and shows operators a fault.
 type lostRecords struct {
 	// byKey maps the key of each loss record to its *lossRecord.
 	byKey sync.Map
 	// newestBeforeLosses is when this node's newest record was written, as of its last review that found no loss record, in Unix
-	// nanoseconds. That record may have expired since.
+	// nanoseconds. It can prove that this node has the lost records, even if that newest record has expired since.
 	newestBeforeLosses atomic.Int64
 }
 
-// lossRecord is the content of a loss record.
+// lossRecord is the content of a loss record, by which a node reports that it has started without its records, such as overrides.
 type lossRecord struct {
-	// newest is when the node's newest record was written, and saved is when the node last saved. Both are Unix nanoseconds.
+	// newest is when that node's newest record was written, and saved is when that node last saved. Both are Unix nanoseconds. A
+	// peer that has had a record from between them also has the lost ones.
 	newest, saved int64
-	// isConfirmed is true if this node has looked for the lost records, and did not have them.
+	// isConfirmed is true if this node has looked for the lost records, and did not have them. Only then does it report a fault.
 	isConfirmed atomic.Bool
 }
 

@@ -17,10 +17,12 @@ const (
 	maxMistakes    = 3
 )
 
-// misdirected has the mistakes of the recent calls that have reached no namespace.
+// misdirected has the mistakes of the recent calls that have reached no namespace. No bucket counts such calls, so the node shows
+// them as a fault.
 type misdirected struct {
 	mu sync.Mutex // mu protects the fields below.
-	// until says when the node forgets each mistake. It has at most maxMistakes entries.
+	// until maps the text of each mistake, such as "without a namespace", to when the node forgets it. It has at most maxMistakes
+	// entries, because callers choose the names in these texts.
 	until map[string]time.Time
 	// othersUntil is when the node forgets the latest mistake that has not fit into until. Both use the engine's wall clock.
 	othersUntil time.Time

@@ -44,10 +44,13 @@ func (e *Engine) sizeOfNames() records.Size {
 	return size
 }
 
-// gapRecords measures the records whose keys begin with the gapPrefix.
+// gapRecords measures the records whose keys begin with the gapPrefix. They lie in the table of customers' names, but say what
+// lists of usage or counts lack. So they are subtracted when the capacity for names is computed.
 type gapRecords struct {
-	keys         map[string]bool // keys has the key of each such record. Only the watcher of the names uses it, so it has no lock.
-	count, bytes atomic.Int64    // count and bytes are the number and the size of these records. Any goroutine may read them.
+	// keys has the key of each such record, so that a repeated write or removal counts once. Only the watcher of the names uses it,
+	// so it has no lock.
+	keys         map[string]bool
+	count, bytes atomic.Int64 // count and bytes are the number and the size of these records. Any goroutine may read them.
 }
 
 func (g *gapRecords) watch(r records.Record) {

@@ -26,33 +26,39 @@ const (
 	maxChurns = 1 << 15
 )
 
-// churns has the names that have changed lately.
+// churns has the names that have changed lately. A name is the replicated record of one customer's period, with its last plan. It
+// churns if requests bring different plans all the time, and its writes are then postponed.
 type churns struct {
-	// churning is the number of entries with enough changes. While it is 0, takes need no lock.
+	// churning is the number of entries with enough changes to churn. While it is 0, takes need no lock.
 	churning atomic.Int32
 
-	mu       sync.Mutex // mu protects byPeriod and its entries.
+	mu sync.Mutex // mu protects byPeriod and its entries.
+	// byPeriod has the recent changes and the postponed write of each name, by its customer and period.
 	byPeriod map[periodID]*churn
 }
 
-// periodID identifies the record of a name.
+// periodID identifies the record of a name, which describes one period of one customer.
 type periodID struct {
-	fingerprint uint64
-	label       int64
+	fingerprint uint64 // fingerprint is the hash of the bucket and the customer's key, which is the same in all periods.
+	// label distinguishes the period from the customer's other periods. It is usually the period's end, in Unix seconds.
+	label int64
 }
 
 func periodIDOf(n names.Name) periodID { return periodID{n.Fingerprint(), n.Label()} }
 
-// churn is the recent history of one name.
+// churn is the recent history of one name, which is the replicated record of one customer's period, with its last plan. A name
+// churns if requests bring different plans all the time. Its writes are then postponed, so that not every request causes one.
 type churn struct {
 	changes   int       // changes counts the changes since the last pause of churnPause. The name churns from churnChanges on.
 	changedAt time.Time // changedAt is the time of the last change, by the engine's wall clock.
 
-	// postponed is the name of this node's last take, until its last write. It is "" if no write is due.
+	// postponed is the name as this node's last take has left it, until its last write. It is "" if no write is due.
 	postponed names.Name
 	expires   time.Time // expires is when the record of postponed expires.
-	takenAt   time.Time // takenAt is the time of that take, by time.Now, which timers follow.
-	hasTimer  bool      // hasTimer is true while a timer runs that will write postponed.
+	// takenAt is the time of that take, by time.Now, which timers follow. The last write comes churnDelay after it, so that the
+	// latest take among all nodes is written last.
+	takenAt  time.Time
+	hasTimer bool // hasTimer is true while a timer runs that will write postponed, so that no second one is started.
 }
 
 func (c *churn) hasPaused(now time.Time) bool { return now.Sub(c.changedAt) >= churnPause }

@@ -26,9 +26,13 @@ const (
 // disturbances remembers when a count could last wrongly read 0, which would make a customer's name look unused. A disturbance is
 // any reason to fear that: a member joins, is away, is slow or has a bad file, or counts are lost, dropped or being restored.
 type disturbances struct {
-	mu   sync.Mutex // mu protects the fields below.
-	view *ring.View // view is the view at the last call of viewHasChanged, or nil before the first.
-	last time.Time  // last is when the node last found a disturbance, by time.Now. It is zero if the node has found none.
+	mu sync.Mutex // mu protects the fields below.
+	// view is the cluster's membership at the last call of viewHasChanged, or nil before the first. Any other view shows a change
+	// of the members.
+	view *ring.View
+	// last is when the node last found a disturbance, by time.Now. The node trusts a 0 only from mergeTime after it. It is zero if
+	// the node has found none.
+	last time.Time
 }
 
 // note notes that there is a disturbance now.

@@ -24,12 +24,13 @@ const (
 	provisionalGapKey = gapKey + " unless run %d of %q lives"
 )
 
-// gap says that the list of a period lacks a customer, or some of its units.
+// gap says that the list of usage for a period lacks a customer, or some of its units.
 type gap struct {
 	bucket string
 	ends   int64 // ends is the end of the period, in Unix seconds.
 
-	// member and boot name the process whose waiting names a provisional gap stands for. member is empty in other gaps.
+	// member and boot are the node's name and boot number in a provisional gap. Such a gap stands for customers whose names only
+	// that process has in memory, and counts only when the process is gone. member is empty in other gaps.
 	member string
 	boot   uint64
 }

@@ -21,11 +21,15 @@ const markerLasts = time.Minute
 // removalPart is how many names a node removes at a time.
 const removalPart = 1 << 14
 
-// sweeps says when a node looks for unused names by itself.
+// sweeps says when a node sweeps by itself. A sweep removes the stored names of reported customers without any usage, to free
+// capacity for new customers.
 type sweeps struct {
-	// wanted is true if a new customer has come since the last sweep, or if a disturbance or a failure has hindered one.
-	wanted    atomic.Bool
-	notBefore time.Time // notBefore is the earliest start of the next sweep, by time.Now. Only TidyNames uses it, so it has no lock.
+	// wanted is true if a new customer has come since the last sweep, or if a failure or a doubt about counts of 0 has hindered
+	// one. No sweep starts without it.
+	wanted atomic.Bool
+	// notBefore is the earliest start of the next sweep, by time.Now, so that sweeps that find little take little of the node's
+	// time. Only TidyNames uses it, so it has no lock.
+	notBefore time.Time
 }
 
 // sweepNames removes the unused names once seven eighths of the bound are reached, which is before the fault near_bound begins.
@@ -78,6 +82,8 @@ func (e *Engine) PurgeNames(ctx context.Context, dryRun bool) (removed int, whyN
 }
 
 // unusedNames are the names of the reported customers that have no override, and no usage in any period.
+//
+// A name is the replicated record by which a list of usage finds a customer. Unused ones are removed to free capacity.
 type unusedNames struct {
 	// keys has the keys of the names' records, because a name would keep its whole block in memory. It is empty if whyUnsure is
 	// set.

@@ -13,8 +13,8 @@ import (
 // LimitSource has what determines the limit of a check, so that the limit can be computed for any instant.
 type LimitSource struct {
 	Bucket   *policy.Bucket
-	Claim    policy.Claim
-	Subjects []override.Subject
+	Claim    policy.Claim       // Claim is the plan or the limit that the request itself states for Bucket.
+	Subjects []override.Subject // Subjects has the account and the params in the count's key, whose overrides can change the limit.
 }
 
 // ShortenWait lowers the wait of a refusal if the check would pass earlier because an override ends. The holder cannot do that,

@@ -19,10 +19,13 @@ import (
 // an answer that equals its question.
 var proposeQuery = query.New("names.propose", query.Text, query.Text)
 
-// Proposal is a name for a new period.
+// Proposal is a name for a new period. Two nodes can get a customer's first requests at once, with different billing days. So each
+// sends a proposal to the owner of the count's partition, and the first one wins.
 type Proposal struct {
-	Name   names.Name
-	Counts bool // Counts is true if the request may count. Otherwise the name does not become a draft, so it binds no later request.
+	// Name identifies the customer's count, and has the start and the end of the period. The owner's choice replaces it.
+	Name names.Name
+	// Counts is true if the request may spend units. Otherwise no node remembers the name, so it binds no later request.
+	Counts bool
 }
 
 func (e *Engine) answerProposals(ctx context.Context, text string) (string, error) {

@@ -10,8 +10,9 @@ import (
 //
 //	[{"name":"AQID","counts":true},{"name":"BAUG","counts":false}]
 type proposalJSON struct {
+	// Name is the encoded names.Name: a customer's count, with the period that is proposed or chosen for it.
 	Name   []byte `json:"name"`
-	Counts bool   `json:"counts"`
+	Counts bool   `json:"counts"` // Counts is true if the request may spend units. Only then does the choice bind later requests.
 }
 
 func encodeProposals(list []Proposal) string {

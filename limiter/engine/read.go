@@ -18,14 +18,16 @@ import (
 type Reader struct {
 	Policy *InForce
 	Now    time.Time
-	Lacks  records.Gathered // Lacks says which records of other nodes this node may lack. An answer that claims to be whole must report it.
+	// Lacks says which records of other nodes this node may lack. An answer that claims to be whole must report it.
+	Lacks records.Gathered
 
-	// Paced makes a search of the names rest between slices of work. It then takes longer, and delays decisions less.
+	// Paced makes a search of all reported customers rest between slices of work. It then takes longer, and delays decisions less.
 	Paced bool
-	// AsksOwners makes the reader ask the owner for the period of a proposed name, as a decision would. Otherwise this node finds
-	// it.
+	// AsksOwners applies to a customer whose running period this node does not know. It makes the reader ask the owner of the
+	// count's partition for that period, as a decision would. Otherwise this node finds it.
 	AsksOwners bool
-	// WithPenalties makes [Read] set the PenaltyEnd and UnstoredPenalty of each count.
+	// WithPenalties makes [Read] also find out whether block_for refuses each key, which takes further peeks. It sets the
+	// PenaltyEnd and UnstoredPenalty of each count.
 	WithPenalties bool
 
 	ctx    context.Context
@@ -67,17 +69,21 @@ func (r *Reader) Err() error { return r.ctx.Err() }
 
 // Count is a counter that [Read] reads, with the results of that reading.
 type Count struct {
-	policy.Counter
+	policy.Counter // Counter identifies the count by its bucket, its readable key, and the Name of its period.
 	// Proposed means that Name is a guess. The customer may have counted under another billing day, so Read looks
 	// for that period first.
 	Proposed bool
 
-	Check      leaky.Check // Check is the check that has read the count, with the customer's limit.
-	Outcome    txn.Outcome
-	Moved      bool      // Moved is true if the spent share lies in the window of another plan, which Check now has.
+	Check leaky.Check // Check is the check that has read the count, with the customer's limit.
+	// Outcome is the answer to Check, with the remaining units. It also says whether a holder has answered at all.
+	Outcome txn.Outcome
+	// Moved is true if the count was found under the window of another plan, which Check now has. The times in Outcome then refer
+	// to that window.
+	Moved      bool
 	PenaltyEnd time.Time // PenaltyEnd is when the key's penalty ends. It is zero if none lasts, and without [Reader].WithPenalties.
 
-	// UnstoredPenalty is the wait of a take of cost 0 that is refused because the node has no capacity for its penalty.
+	// UnstoredPenalty is the wait of a take of cost 0 that is refused because the node has no capacity for its penalty. It explains
+	// a refusal that PenaltyEnd does not show, and is otherwise 0.
 	UnstoredPenalty time.Duration
 }
 

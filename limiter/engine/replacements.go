@@ -37,15 +37,18 @@ const (
 	dismissed replacementKind = "dismissal"
 )
 
-// replacement is the content of such a record.
+// replacement is the content of a record about an edit that has given a running quota another name, key or length, so that all its
+// customers start again from 0. Nodes report that as a fault.
 type replacement struct {
+	// kind says whether the record stands for the edit, for a change back, or for an operator's dismissal of the fault.
 	kind     replacementKind
 	old, new policy.BucketID // old and new identify the replaced quota and the bucket that has replaced it.
 	oldText  string          // oldText describes the old quota in the words of the policy file.
 
-	// at is the time of the dismissal or the edit, in Unix nanoseconds. A node that starts with an edit takes the time of its snapshot.
+	// at is the time of the dismissal or the edit, in Unix nanoseconds. The latest record about two quotas counts. A node that
+	// starts with an edit takes the time of its snapshot.
 	at int64
-	// countsEnd is when the old counts end, in Unix seconds.
+	// countsEnd is when the old counts end, in Unix seconds. Until then, changing back would find them again.
 	countsEnd int64
 
 	expires time.Time // expires is when the record expires.
@@ -169,7 +172,9 @@ type ReplacedQuota struct {
 	// IsChangedBack is true if the edit has undone a mistake. Old is then the mistaken quota, which has counted in between.
 	IsChangedBack bool
 
-	record replacement // record is what a dismissal of this replacement copies.
+	// record is the replicated record about the edit. An operator's dismissal writes a copy of it, which ends the fault on all
+	// nodes.
+	record replacement
 }
 
 // ReplacedQuotas returns the replacements that the policy in force has, unless they are dismissed.

@@ -10,10 +10,13 @@ import (
 	"weir/policy"
 )
 
-// spellings has the flags that the requests of a namespace can use.
+// spellings has the flags, or names of plans, that the requests of a namespace can use. The node warns of a request whose flag
+// differs from one of them only in case or spaces, because it is ignored.
 type spellings struct {
-	flags  []string       // flags is sorted.
-	warned []atomic.Int64 // warned has the Unix hour of each flag's latest warning, by its index in flags. 0 means none.
+	flags []string // flags has the flags of the namespace's buckets and its bypass flag, sorted.
+	// warned limits the warnings to one an hour for each flag. It has the Unix hour of the latest one, by the index in flags. 0
+	// means none.
+	warned []atomic.Int64
 }
 
 func newSpellings(ns *policy.Namespace) spellings {

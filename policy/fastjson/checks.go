@@ -16,13 +16,17 @@ import (
 type Checks struct {
 	Action leaky.Action
 	Limits []policy.Limit // Limits has strings that may share the memory of the body.
-	Each   bool           // Each is true if every check is decided on its own.
+	Each   bool           // Each is true if every check is decided on its own. Otherwise a take spends from all or from none.
 
-	Hold, ReservedAt string // Hold and ReservedAt identify an earlier take.
+	// Hold and ReservedAt come from the answer to an earlier take. Hold identifies the slots to release or renew, and ReservedAt
+	// directs a charge or a refund to the take's period.
+	Hold, ReservedAt string
 }
 
 // rawChecks has the fields of a body for POST /v1/check, before they are validated.
 type rawChecks struct {
+	// action is a word such as take or peek. mode is "all" or "each", for checks that are decided together or each on its own. hold
+	// identifies the slots of an earlier take, and reservedAt is that take's time, which selects its period.
 	action, mode, hold, reservedAt string
 	limits                         []policy.Limit
 }

@@ -51,7 +51,7 @@ type Request struct {
 // reused by the next Read.
 type Requests struct {
 	List    []Request
-	IsArray bool
+	IsArray bool     // IsArray is true if the body is an array, so that the answer must be one, too.
 	strings []string // strings is the memory for the requests' lists of strings, which the next Read reuses.
 }
 

@@ -14,26 +14,32 @@ import (
 // JSON, tabs as padding, any character in a comment, and names of over 1024 bytes. So the
 // translator drops comments and replaces scalars by references. The structure is left to the library.
 type translator struct {
-	*reader
-	rest    string    // rest is the part of the source that is not translated yet.
-	out     []byte    // out is the translation so far.
-	scalars []scalar  // scalars has the replaced scalars. The number in a reference is an index into it.
-	line    int       // line is the number of the current line.
-	start   int       // start is the offset in out at which the current line begins.
-	parent  int       // parent is the column of the latest key or dash outside brackets.
-	entry   int       // entry is the column of the latest token that follows no anchor in its line. It is -1 after a line break.
-	last    byte      // last is the first byte of the previous token, or 0 if that was a scalar.
-	open    []bracket // open has the brackets that are not closed yet, the innermost last.
+	*reader          // reader collects the errors.
+	rest    string   // rest is the part of the source that is not translated yet.
+	out     []byte   // out is the translation so far.
+	scalars []scalar // scalars has the replaced scalars. The number in a reference is an index into it.
+	line    int      // line is the number of the current line.
+	start   int      // start is the offset in out at which the current line begins, from which columns are computed.
+	// parent is the column of the latest key or dash outside brackets. Only lines that are indented further continue a scalar.
+	parent int
+	// entry is the column of the latest token that follows no anchor in its line, so that a key's column is that of its anchor. It
+	// becomes parent if the token is a key, and is -1 after a line break.
+	entry int
+	// last is the first byte of the previous token, or 0 if that was a scalar. It shows whether a key or a value comes next.
+	last byte
+	open []bracket // open has the brackets that are not closed yet, the innermost last.
 }
 
+// scalar is a key or a value that the translator has replaced by a reference, and restores after parsing.
 type scalar struct {
-	text  string
-	style yaml.Style
+	text  string     // text is the scalar without its quotes and escapes.
+	style yaml.Style // style says which quotes it had, if any. A quoted scalar stays text even if it looks like a number.
 }
 
+// bracket is an opening bracket that is not closed yet.
 type bracket struct {
-	pair string
-	line int
+	pair string // pair is "[]" or "{}".
+	line int    // line is where the bracket opens, for the error if it is never closed.
 }
 
 // reference precedes the index of a replaced scalar. It is a character from Unicode's private use area.

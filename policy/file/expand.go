@@ -19,10 +19,12 @@ const (
 
 // expander converts nodes to values, and replaces aliases and merge keys by copies.
 type expander struct {
-	*reader
-	isPolicy bool         // isPolicy is true for a policy, and false for the file of a domain.
-	open     []*yaml.Node // open has the parents of the current node.
-	stopped  bool         // stopped is true once a bound is exceeded or an anchor contains itself. No further node is expanded then.
+	*reader // reader collects the errors, and tracks the bounds on the file's size.
+	// isPolicy is true for a policy, and false for the file of a domain, whose scalars follow YAML 1.1 as in envoyproxy/ratelimit.
+	isPolicy bool
+	// open has the parents of the current node, to bound the depth and to detect an anchor that contains itself.
+	open    []*yaml.Node
+	stopped bool // stopped is true once a bound is exceeded or an anchor contains itself. No further node is expanded then.
 }
 
 // root returns the value of a document, or nil after an error.

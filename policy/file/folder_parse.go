@@ -115,8 +115,9 @@ func ParseEdit(inForce *policy.Policy, namespace, file string, source []byte, ch
 // folderParser parses the files of a folder.
 type folderParser struct {
 	Folder
-	check Check
-	// lastVersions has the files that are in force, by the names of their namespaces.
+	check Check // check lets the node refuse a file that is valid in itself. It may be nil.
+	// lastVersions has the files that are in force, by the names of their namespaces. Each stays in force if its new version is
+	// invalid or gone.
 	lastVersions map[string][]byte
 	// pacer lets decisions go ahead while hundreds of files are parsed.
 	pacer fair.Pacer
@@ -130,7 +131,7 @@ func (p *folderParser) lastVersion(namespace string) entry {
 // a valid version of its file.
 type breaksNamespace struct {
 	error
-	outcome outcome
+	outcome outcome // outcome says in the message what the node does instead. It is empty if the namespace's file is gone.
 }
 
 // breaks returns the error of a default.yaml under which the last version of a namespace's file is invalid. cause is that file's

@@ -7,9 +7,11 @@ import (
 
 // Refusal says why a file of a folder is not in force.
 type Refusal struct {
-	Namespace string  // Namespace is empty if the name of the file is invalid.
-	Err       error   // Err names the file and its problem.
-	outcome   outcome // outcome is empty for a misnamed file, and for a default.yaml that would break a namespace whose file is gone.
+	Namespace string // Namespace is empty if the name of the file is invalid.
+	Err       error  // Err names the file and its problem.
+	// outcome says in the message what the node does instead, such as keeping the file's last version. It is empty for a misnamed
+	// file, and for a default.yaml that would break a namespace whose file is gone.
+	outcome outcome
 }
 
 // outcome describes what a node does after it has refused a file.

@@ -14,10 +14,11 @@ const (
 	plainText   = "text/plain; charset=utf-8"
 )
 
-// ownRefusal is the field refusal of a bucket. It is read last, because its templates can name any bucket.
+// ownRefusal is the field refusal of a bucket, which customizes its answers. It is read last, because its templates can name any
+// bucket.
 type ownRefusal struct {
 	bucket *policy.Bucket
-	*value
+	*value // value is the field's mapping, with the status, the headers and the body.
 }
 
 // bucketRefusal gives a bucket the policy's format, with the fields that its own refusal replaces.

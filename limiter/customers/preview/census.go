@@ -18,11 +18,12 @@ const (
 	censusReused = 30 * time.Second
 )
 
-// censusCache keeps the result of a large census. A census is the pass of [Previewer.Exhausted] over all reported counters.
+// censusCache keeps the result of a large census, because the status page asks again and again. A census is the pass of
+// [Previewer.Exhausted] over all reported counters, which counts the customers who are refused now.
 type censusCache struct {
 	mu    sync.Mutex          // mu protects last and taken.
 	last  *overview.Exhausted // last is the result of the latest large census, or nil if there was none.
-	taken time.Time           // taken is when that census ended, by the system's clock.
+	taken time.Time           // taken is when that census ended, by the system's clock. last is reused until censusReused after it.
 }
 
 func (c *censusCache) recent() *overview.Exhausted {

@@ -16,27 +16,38 @@ import (
 )
 
 // comparison adds up what a change does to counters, by comparing their limits in two worlds.
+//
+// A world is a policy with its overrides. A customer is locked out if a limit admits a unit now and none after the change, and
+// freed in the opposite case.
 type comparison struct {
 	*reader
 	next world // next is the world after the change. The reader has the world in force.
-	// single means that the change concerns one customer, all of whose limits are of interest.
+	// single means that the change concerns one customer, all of whose limits are of interest. searched, seen, refused and unknown
+	// are reported only then.
 	single bool
 
-	effect           Effect
-	buckets          map[string]*totals // buckets has the totals by the name of the bucket.
-	lockedOut, freed headcount
-	examples         [ranks][]example        // examples has the fullest counters of each rank, which become [Effect].Changes.
-	continues        map[*policy.Bucket]bool // continues caches, for each bucket in force, whether the next world keeps its counts.
-	unread           int                     // unread is the number of counters for which no holder has answered.
-	searched         bool                    // searched is true if weir could have found a count of the customer.
-	seen             bool                    // seen is true if weir has found a count of the customer, or could not read one.
-	refused          bool                    // refused is true if some limit refuses in the next world.
-	unknown          bool                    // unknown is true if some limit can refuse in the next world, and its count is unknown.
-	// bansRest is true if a partial counter of a single customer is locked out. lockedOut does not include that counter.
+	effect Effect // effect is the result. It collects warnings from the start, and gets its numbers at the end.
+	// buckets has the customers whose limit falls or rises, or who are locked out or freed, by the name of the bucket.
+	buckets          map[string]*totals
+	lockedOut, freed headcount // lockedOut and freed count each such customer once, over all buckets.
+	// examples has the fullest counters of each rank, which become [Effect].Changes. The ranks are: locked out, freed, otherwise
+	// changed, and still refused.
+	examples  [ranks][]example
+	continues map[*policy.Bucket]bool // continues caches, for each bucket in force, whether the next world keeps its counts.
+	unread    int                     // unread is the number of counters for which no holder has answered.
+	// searched is true if weir could have found a count of the customer. Only then is it worth reporting that seen is false.
+	searched bool
+	seen     bool // seen is true if weir has found a count of the customer, or could not read one.
+	refused  bool // refused is true if some limit refuses in the next world.
+	unknown  bool // unknown is true if some limit can refuse in the next world, and its count is unknown.
+	// bansRest is true if the change bans a single customer in a bucket whose key has further parts, so that one stand-in
+	// represents its counters there. lockedOut does not include that stand-in, but the result then shows at least one customer.
 	bansRest bool
 }
 
-// totals has the customers of one bucket whose limit changes.
+// totals counts the customers of one bucket whose limit changes. lower and higher have those whose limit falls or rises. lockedOut
+// has those whom the bucket admits now and would refuse after the change, by their usage or by a limit of 0. freed has the
+// opposite.
 type totals struct{ lower, higher, lockedOut, freed headcount }
 
 // These are the ranks of examples, in the order in which they are shown.
@@ -284,7 +295,8 @@ func (c *comparison) describe(e *example) Change {
 	return change
 }
 
-// headcount counts distinct customers. It takes eight bytes for each counter that is added.
+// headcount counts distinct customers. hashes has the hash of the customer of each counter that is added, which takes eight bytes.
+// count removes the repetitions.
 type headcount struct{ hashes []uint64 }
 
 var seed = maphash.MakeSeed()

@@ -9,21 +9,24 @@ import (
 // Effect is what a change does to customers now. A customer is locked out if a bucket admits one more unit before the
 // change and none after it, and freed in the opposite case.
 type Effect struct {
-	LockedOut int      `json:"locked_out"` // LockedOut counts each customer once, however many buckets lock it out. So does Freed.
-	Freed     int      `json:"freed"`
-	Buckets   []Bucket `json:"buckets"`
+	LockedOut int `json:"locked_out"` // LockedOut counts each customer once, however many buckets lock it out. So does Freed.
+	Freed     int `json:"freed"`
+	// Buckets has the numbers for each bucket in which a customer's limit changes, sorted by name.
+	Buckets []Bucket `json:"buckets"`
 	// Changes has the first few limits that lock out, and then those that free. For one customer it continues
 	// with other changed limits, and with those that refuse as before.
 	Changes    []Change `json:"changes"`
 	Unchecked  []string `json:"unchecked"`  // Unchecked describes the edits that may refuse customers whom weir cannot find.
 	Incomplete []string `json:"incomplete"` // Incomplete says why the numbers may be too low.
-	Warnings   []string `json:"warnings"`
+	// Warnings describes further consequences that the operator may not intend, such as a period that would end early.
+	Warnings []string `json:"warnings"`
 
 	// These fields are set only for a change of the policy.
 
 	Invalid []string `json:"invalid,omitzero"` // Invalid has the edits in Unchecked that may make valid requests invalid.
-	Inert   *Finding `json:"inert,omitzero"`   // Inert has the overrides with a part that the new policy cannot apply, unlike the old one.
-	Refills []Refill `json:"anew,omitzero"`
+	// Inert has the overrides with a part that the new policy cannot apply, unlike the old one.
+	Inert   *Finding `json:"inert,omitzero"`
+	Refills []Refill `json:"anew,omitzero"` // Refills has the buckets and rules whose counts would start again from 0.
 
 	// These fields are set only for a change of overrides.
 
@@ -38,16 +41,16 @@ type Effect struct {
 // Bucket counts the customers whose limit changes in one bucket.
 type Bucket struct {
 	Name      string `json:"bucket"`
-	Lower     int    `json:"lower"`
-	Higher    int    `json:"higher"`
-	LockedOut int    `json:"locked_out"`
-	Freed     int    `json:"freed"`
+	Lower     int    `json:"lower"`      // Lower is the number of customers whose limit falls.
+	Higher    int    `json:"higher"`     // Higher is the number of customers whose limit rises.
+	LockedOut int    `json:"locked_out"` // LockedOut is the number of customers whom the bucket admits now, and would refuse.
+	Freed     int    `json:"freed"`      // Freed is the number of customers whom the bucket refuses now, and would admit.
 }
 
 // Change is one limit of one customer, before and after.
 type Change struct {
 	Bucket  string            `json:"bucket"`
-	Key     map[string]string `json:"key"`
+	Key     map[string]string `json:"key"`           // Key identifies the customer by the parts of the count's key, such as org: acme.
 	Used    *int64            `json:"used,omitzero"` // Used is nil if the bucket drains, or the count is unknown.
 	Unknown bool              `json:"unknown"`       // Unknown means that the count is unknown, so only a ban is known to refuse.
 	Assumed bool              `json:"assumed"`       // Assumed means that requests may bring flags or limits that weir does not remember.
@@ -61,13 +64,13 @@ type Change struct {
 	Calendar     *Calendar `json:"calendar,omitzero"`      // Calendar is set if a single customer's billing day or zone changes.
 }
 
-// State is a limit in one world.
+// State is a customer's limit either before or after a change.
 type State struct {
 	Limit     int64   `json:"limit"`
 	Window    float64 `json:"window,omitzero"` // Window is in seconds. It is 0 for periods and slots.
 	Unlimited bool    `json:"unlimited"`       // Unlimited is also true if the policy lacks the bucket.
-	Enforced  bool    `json:"enforced"`
-	Refuses   bool    `json:"refuses"` // Refuses means that the limit refuses a request of one unit.
+	Enforced  bool    `json:"enforced"`        // Enforced is false in shadow mode, and while the policy turns its limits off.
+	Refuses   bool    `json:"refuses"`         // Refuses means that the limit refuses a request of one unit.
 }
 
 // Calendar says when a new billing day or zone applies. Zero fields leave them to requests and the policy.

@@ -15,7 +15,7 @@ import (
 // subjectInBucket is a subject together with one bucket that counts it.
 type subjectInBucket struct {
 	bucket  *policy.Bucket
-	subject override.Subject
+	subject override.Subject // subject is an account, or the value of a param such as org=acme.
 }
 
 // named yields the counters of the running periods in the wanted reported buckets. A nil function wants all.

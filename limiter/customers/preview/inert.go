@@ -44,16 +44,20 @@ func isSamePart(a, b *policy.FieldError) bool {
 	return a.Field == b.Field && first == second
 }
 
-// inertCache spares a node the pass over all overrides while the result cannot have changed.
+// inertCache spares a node the pass over all overrides while the result cannot have changed. The pass finds the inert overrides,
+// which have a part that the policy cannot apply, such as a limit for an unknown bucket.
 type inertCache struct {
-	changed atomic.Bool // changed is true if an override has changed since the last pass began.
-	// allFit is true if all overrides that were set since the last pass began fit the policy. It is false before the first pass.
+	changed atomic.Bool // changed is true if an override has changed since the last pass began, so that found may be too high.
+	// allFit is true if no override that was set since the last pass began is inert, so that found cannot be too low. It is false
+	// before the first pass.
 	allFit atomic.Bool
 
-	mu      sync.Mutex     // mu protects the fields below, and is held during a pass.
-	policy  *policy.Policy // policy is the policy of the last pass, or nil before the first one.
-	found   Finding        // found is the result of the last pass.
-	restsTo time.Time      // restsTo is the instant, by the system's clock, before which only a new policy causes another pass.
+	mu     sync.Mutex     // mu protects the fields below, and is held during a pass.
+	policy *policy.Policy // policy is the policy of the last pass, or nil before the first one.
+	found  Finding        // found is the result of the last pass: the number of inert overrides, with a few examples.
+	// restsTo is the instant, by the system's clock, before which only a new policy causes another pass. It keeps passes to a tenth
+	// of the node's time.
+	restsTo time.Time
 }
 
 // NoteOverrides notes changes to overrides, so that [Previewer.Inert] counts again if necessary. The index must already have

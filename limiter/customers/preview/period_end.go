@@ -37,11 +37,13 @@ func periodsOf(p *policy.Policy, o *override.Override) []*policy.Bucket {
 	return all
 }
 
-// periodEnds has the ends of a subject's periods in one bucket.
+// periodEnds has the ends of a subject's periods in one bucket, for an override that must end with the running period.
 type periodEnds struct {
 	running []time.Time // running has the ends of the periods that have begun, without repetitions.
 	next    time.Time   // next is the end of the period that the subject's next request would begin.
-	unknown bool        // unknown is true if a count that would show a billing day is unread, or its name may be missing.
+	// unknown is true if a count that would show a billing day is unread, or the record of its period may not have arrived. The
+	// override is then refused, because its end could be wrong.
+	unknown bool
 }
 
 // EndWithPeriods sets the end of some overrides of a list to that of their customers' running periods. The list must

@@ -41,9 +41,9 @@ func (f field) appliesIn(b *policy.Bucket) bool {
 
 // setting is the value that an override gives a field.
 type setting struct {
-	field
-	value string
-	by    *override.Override
+	field                    // field is the part of the override, such as its flags or its limit in one bucket.
+	value string             // value is a text that is equal for equal values, so that only differing settings count as a conflict.
+	by    *override.Override // by is the override that has the setting. Its time decides which setting wins.
 }
 
 // isSkippedBy reports whether the setting is a plan that is meant for other namespaces than the bucket's.
@@ -123,10 +123,13 @@ func (r rivals) rivalIn(b *policy.Bucket, s setting) *override.Override {
 
 // Precedence says which parts of overrides do not apply because others take precedence. It is not safe for concurrent use.
 type Precedence struct {
-	world world
-	// shared has the buckets whose keys have several subjects. It is empty if overrides are not compared across subjects.
+	world world // world has the policy, and the overrides that are compared.
+	// shared has the buckets whose keys have several subjects, such as an account and an org, so that their overrides can compete.
+	// It is empty if overrides are not compared across subjects.
 	shared []*policy.Bucket
-	rivals map[string]map[field]rivals // rivals caches the results of [Precedence.rivalsOf] by param.
+	// rivals has the latest settings of each field among all subjects of a param, by that param. It caches [Precedence.rivalsOf],
+	// which takes a pass over their overrides.
+	rivals map[string]map[field]rivals
 }
 
 // Precedence returns the precedence of the overrides in force. Where a bucket's key has several subjects, acrossSubjects also

@@ -25,9 +25,12 @@ import (
 
 // Previewer answers questions about the customers of one node. It is safe for concurrent use.
 type Previewer struct {
+	// Source gives access to the policy, the clock and the overrides. Other programs reach its fields through Limiter.Effects.
 	Source
-	engine *engine.Engine
-	inert  inertCache
+	engine *engine.Engine // engine finds and reads the customers' counts.
+	// inert caches which overrides have a part that the policy cannot apply, because finding them takes a pass over all overrides.
+	inert inertCache
+	// census keeps for 30 seconds how many customers are refused now, if [Previewer.Exhausted] had to read many counts for that.
 	census censusCache
 }
 
@@ -35,22 +38,22 @@ type Previewer struct {
 type Source struct {
 	Policy    func() *policy.Policy // Policy returns the policy in force.
 	Now       func() time.Time
-	Keys      policy.Keys
-	Overrides *override.Index
-	Names     *names.Index
+	Keys      policy.Keys     // Keys hashes the keys of counts with the cluster's secret.
+	Overrides *override.Index // Overrides has the operators' settings for single customers.
+	Names     *names.Index    // Names has the names: the records that give the readable key and the period of a customer's count.
 
 	// InertParts returns a function that lists the parts of an override which a policy cannot apply.
 	InertParts func(*policy.Policy) func(*override.Override) []*policy.FieldError
 
 	// weir itself does not use the other fields. It reads with [engine.Read].
 
-	// Flush waits until the node has the names that others have just noted.
+	// Flush waits until the node has the names that other nodes have just queued for writing.
 	Flush func(context.Context)
-	// Find replaces each proposed name by that of the period in which its customer has counted, if there is one.
+	// Find replaces each name, whose period is a guess, by that of the period in which its customer has counted, if there is one.
 	Find func(context.Context, []names.Name)
 	// Peek returns the outcome of a peek at each check.
 	Peek func(context.Context, []leaky.Check) []txn.Outcome
-	// PenaltyEnds is [engine.Engine.PenaltyEnds].
+	// PenaltyEnds returns until when block_for refuses the key of each check, or the zero time if it does not.
 	PenaltyEnds func(context.Context, []leaky.Check) []time.Time
 }
 

@@ -13,14 +13,17 @@ import (
 type counter struct {
 	engine.Count
 	subjects []override.Subject // subjects has the account and the params in the counter's key.
-	recorded bool               // recorded is true if a record has the counter's Name, so that its period has begun.
+	// recorded is true if the counter's period is stored in a replicated record, so that it has begun, even if the count is 0.
+	recorded bool
 	// partial means that this counter stands for all counters of a subject in a bucket whose key has further parts.
 	// Such a counter has no count.
 	partial bool
 
 	before, after limit
-	content       content
-	isHidden      bool // isHidden is true if the counter's share may lie in another window, where the check of a ban does not look.
+	content       content // content is what the counter holds now, from which both limits work out whether they refuse.
+	// isHidden is true if the counter reads empty under a limit of 0, but its units may lie under the window of another plan, where
+	// such a check does not look. Its count is then unknown.
+	isHidden bool
 }
 
 // isUnread reports whether no holder has answered.
@@ -47,12 +50,12 @@ func (c *counter) hasBegun() bool { return c.recorded || !c.content.isEmpty() }
 
 // reader finds and reads the counters of the world in force.
 type reader struct {
-	*engine.Reader
-	engine *engine.Engine
-	world  world
+	*engine.Reader                // Reader reads counts, all under one policy and at one instant.
+	engine         *engine.Engine // engine has the overrides and the records of customers' periods, from which the counters are found.
+	world          world          // world is the policy and the overrides in force, which give the limits before a change.
 
 	// thorough makes the reader also search reported buckets for counts from before they were reported. That takes 33 peeks for
-	// each month.
+	// each monthly count, because any billing day may have applied.
 	thorough bool
 }
 

@@ -29,14 +29,21 @@ func appendOnce(list []string, name string) []string {
 }
 
 // shadowEndRisks has the routes whose requests may become invalid when buckets leave shadow mode.
+//
+// A bucket in shadow mode skips a request that lacks a part of its key, but an enforced one makes that request invalid.
 type shadowEndRisks struct {
-	trials func() map[engine.Trial]engine.Seen // trials returns what shadow mode has seen on all nodes. It asks the other nodes only once.
-	// lacking has the routes with requests that shadow mode has skipped, because they lacked the key.
+	// trials returns, for each route and bucket in shadow mode, whether any node has seen requests with the key or without it. It
+	// asks the other nodes only once.
+	trials func() map[engine.Trial]engine.Seen
+	// lacking has the routes with requests that shadow mode has skipped, because they lacked the key. The preview names them as
+	// evidence that the risk is real.
 	lacking []string
 
-	ofAll routesAtRisk // ofAll has the routes for which any request may lack a part.
-	// ofNamings has the routes for which only requests that name the route may lack a part, because a path would supply the
-	// param.
+	// ofAll has the routes for which any request may lack a part. The preview lists them among the edits that make requests
+	// invalid.
+	ofAll routesAtRisk
+	// ofNamings has the routes for which only requests that name the route may lack a part, because a path would supply the param.
+	// They cause only a warning.
 	ofNamings routesAtRisk
 }
 

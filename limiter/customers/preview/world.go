@@ -10,9 +10,10 @@ import (
 	"weir/policy"
 )
 
-// world is a policy with overrides.
+// world is a policy with overrides, which together give each customer's limits. A preview compares two worlds.
 type world struct {
-	policy    *policy.Policy
+	policy *policy.Policy
+	// overrides shows the stored overrides, with any changes that are previewed. It never changes the stored ones.
 	overrides *override.Draft
 }
 
@@ -43,11 +44,11 @@ func claimOf(b *policy.Bucket, flags ...string) policy.Claim {
 	return request.Claim(b)
 }
 
-// limit is the limit of a customer in one world.
+// limit is the limit of a customer either before or after a change.
 type limit struct {
 	policy.CustomerLimit
-	enforced   bool
-	hasPenalty bool // hasPenalty is true if the limit's bucket has block_for.
+	enforced   bool // enforced is false in shadow mode, and while the policy turns its limits off. The limit then refuses nothing.
+	hasPenalty bool // hasPenalty is true if the limit's bucket has block_for. Only then does a running penalty refuse.
 }
 
 // limitOf returns the limit of some subjects in a bucket of the world. A nil bucket has none.
