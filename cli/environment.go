@@ -127,8 +127,8 @@ func settleAlternatives(ctx *kong.Context) {
 	}
 }
 
-// raiseDefaultTimeout gives weir usage a default timeout of a minute, in which a node collects the customers' names from all
-// members.
+// raiseDefaultTimeout gives weir usage a default timeout of a minute, which is how long a node may take to collect the usage from
+// all members.
 func raiseDefaultTimeout(ctx *kong.Context) {
 	usage, isUsage := ctx.Selected().Target.Addr().Interface().(*ask.Usage)
 	if _, from := findFlag(ctx, "timeout"); isUsage && from == fromDefault {

@@ -195,7 +195,7 @@ func (f *serveFlags) config(stderr io.Writer) (daemon.Config, error) {
 func (f *serveFlags) lacksStorage() bool { return f.Snapshot == "" && !f.InMemory }
 
 // listener describes an address at which a node listens. flag sets the address, protection is the flag that keeps unauthenticated
-// clients out, and file is that flag's value. protection is empty if the operator has waived it.
+// clients out, and file is that flag's value. protection is empty for Envoy's port with --envoy-no-token.
 type listener struct{ flag, address, protection, file string }
 
 func (f *serveFlags) listeners() []listener {

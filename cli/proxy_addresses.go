@@ -62,7 +62,7 @@ func (f *proxyFlags) refuseLoop(to *url.URL) error {
 	if err == nil || !strings.EqualFold(to.Hostname(), "localhost") {
 		return err
 	}
-	// The name stands for two addresses, and the application may listen at the one that the proxy leaves free.
+	// localhost stands for two addresses, and the application may listen at the address that the proxy leaves free.
 	for _, ip := range []string{"::1", "127.0.0.1"} {
 		other := &url.URL{Scheme: to.Scheme, Host: net.JoinHostPort(ip, portOf(to))}
 		if f.findLoop(other) == nil {

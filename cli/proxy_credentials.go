@@ -53,8 +53,8 @@ type rotation struct {
 	limits            *weir.Client
 	log               *slog.Logger
 
-	inForce  proxyCredentials
-	failures int // failures counts the failed reloads in a row.
+	inForce  proxyCredentials // inForce has the credentials that the client uses now.
+	failures int              // failures counts the failed reloads in a row.
 }
 
 // followRotations rereads the files in the background until the context ends. The caller cannot wait for that end, because a read

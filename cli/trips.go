@@ -154,7 +154,7 @@ func namesOf(buckets []*policy.Bucket) string {
 // advice returns an edit that joins two groups, or "" if there is no sensible one. It never divides a limit of addresses,
 // or the global one, because they guard against callers who choose their parameters.
 func (c routeCost) advice(routes []*policy.Route) string {
-	if c.all && len(c.groups) > 2 || c.leading > 0 { // the mode decides their rounds
+	if c.all && len(c.groups) > 2 || c.leading > 0 { // The mode decides the number of rounds, so there is no advice.
 		return ""
 	}
 	if c.apart[0] != nil && !slices.ContainsFunc(c.apart[:], hasFixedPlace) {

@@ -21,7 +21,7 @@ const defaultLingerTime = 5 * time.Second
 type conn struct {
 	net.Conn
 	listener   *listener
-	host       string
+	host       string       // host is the peer's key in listener.byHost.
 	requests   atomic.Int32 // requests counts the requests whose handlers are running.
 	state      atomic.Int32 // state holds an http.ConnState.
 	quietSince atomic.Int64 // quietSince is when the last request ended, or the connection was accepted, on the clock of [now].

@@ -45,7 +45,7 @@ func (l *listener) evict(waited time.Duration) {
 }
 
 // volunteersForEviction reports whether the connection of a request should end with its response, because a new connection waits.
-// Only one response for each wish of the listener does so.
+// It clears wantsEviction, so only one connection ends each time that the listener sets it.
 func (v *visit) volunteersForEviction() bool {
 	wantsEviction := &v.proxy.listener.wantsEviction
 	return v.request.ProtoMajor == 1 && wantsEviction.Load() && wantsEviction.Swap(false)

@@ -60,8 +60,8 @@ func refundsAfterLeaving(b weir.Refundable) bool {
 	return slices.ContainsFunc(b.Statuses, func(status string) bool { return status < "5" }) // such as 401 or 2xx, but not handler
 }
 
-// outlastVisitor returns a context that goes on after the visitor has left, until the application has answered. The
-// application works on, too, so the request must keep its slots. And a stranger's 401 must still be refunded.
+// outlastVisitor returns a context that goes on after the visitor has left, until the application has answered. The application
+// keeps working, so the request must keep its slots. Also, an outsider's 401 must still be refunded.
 func (v *visit) outlastVisitor(visitor context.Context, patience time.Duration) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(visitor))
 	stop := context.AfterFunc(visitor, func() {
@@ -97,7 +97,7 @@ func targetOf(r *http.Request, to *url.URL) url.URL {
 	return u
 }
 
-// forwardingHeaders are those that ReverseProxy removes.
+// forwardingHeaders are the headers that ReverseProxy removes.
 var forwardingHeaders = []string{"Forwarded", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto"}
 
 // tunnels matches the upgrades after which further requests would pass uncounted.
@@ -141,7 +141,8 @@ func (p *Proxy) rewrite(r *httputil.ProxyRequest) {
 
 // isFromProxy reports whether an application would believe that a proxy has set the header.
 func isFromProxy(name string) bool {
-	if name[0] != 'X' { // gunicorn believes these from any peer on loopback, and then serves another path than weir has counted
+	// gunicorn believes these headers from any peer on loopback, and then serves another path than weir has counted.
+	if name[0] != 'X' {
 		return strings.EqualFold(name, "SCRIPT_NAME") || strings.EqualFold(name, "PATH_INFO")
 	}
 	switch variable := variableOf(name); variable {

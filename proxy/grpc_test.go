@@ -191,7 +191,7 @@ func awaitFrame[T http2.Frame](f *framer) T {
 	}
 }
 
-// post begins a request, and sends a body of that size. It fails if the connection's window has no room for it.
+// post begins a request, and sends a body of that size. It fails if the connection's window is too small for the body.
 func (f *framer) post(id uint32, path, contentType string, size int, isComplete bool) {
 	t := f.wire.t
 	t.Helper()

@@ -39,7 +39,7 @@ func ParseBasic(text string) (Basic, error) {
 		return Basic{}, errors.New("this matches only one text; " + remedy)
 	}
 	pattern, err := regexp.Compile(`^(?:` + text + `)$`)
-	if err != nil { // a \Q without its \E
+	if err != nil { // The pattern has a \Q without its \E.
 		return Basic{}, fmt.Errorf("%w; %s", err, remedy)
 	}
 	for _, password := range samplePasswords {
@@ -71,13 +71,14 @@ func (p *Proxy) keyIn(sent http.Header) (key string, isClear bool) {
 // keyInBasic is like keyIn for Basic credentials. The key is the password or the name, whichever matches the pattern.
 func (p *Proxy) keyInBasic(credentials string) (key string, isClear bool) {
 	decoded, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(credentials, "="))
-	if err != nil { // some applications skip what is not base64
+	if err != nil { // Some applications skip invalid characters, and could find a key.
 		return "", false
 	}
 	name, password, _ := strings.Cut(string(decoded), ":")
 	for _, part := range []string{strings.TrimSpace(name), strings.TrimSpace(password)} {
 		switch {
-		case part == "", strings.Contains(part, " "): // see apikey.OfAddress
+		// A key must not contain a space, or it could collide with the value of apikey.OfAddress.
+		case part == "", strings.Contains(part, " "):
 		case !p.config.Basic.pattern.MatchString(part):
 		case key != "" && key != part:
 			p.warnings.log("both the name and the password of a request match --basic, so it gets 400; let the pattern match only keys")

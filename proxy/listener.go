@@ -21,7 +21,7 @@ const grace = 100 * time.Millisecond
 // requests need to reach the application. Further connections wait in the system's queue.
 type listener struct {
 	net.Listener
-	isBehindProxy bool
+	isBehindProxy bool // isBehindProxy is true with trusted hops. It changes which connections are evicted.
 	warnings      *warnings
 	places        chan struct{}   // places has a value for each open connection. Its capacity is the bound.
 	closed        context.Context // closed ends when Close calls stop.

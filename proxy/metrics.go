@@ -2,7 +2,7 @@ package proxy
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// An outcome says who has answered a request, and why.
+// An outcome is the label under which the metrics count a request.
 type outcome string
 
 const (

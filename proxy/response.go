@@ -25,7 +25,7 @@ var (
 	errOtherProtocol = errors.New("the application's Upgrade differs from the request's")
 )
 
-// denials are the statuses that reach the visitor even after it has broken its body. A stranger could otherwise spend a
+// denials are the statuses that reach the visitor even after it has broken its body. An outsider could otherwise spend a
 // customer's quota by sending a broken body.
 var denials = []int{http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound}
 

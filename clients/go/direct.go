@@ -57,8 +57,8 @@ type directConn struct {
 	stream    io.ReadWriter    // stream is Conn, or TLS on top of it.
 	budget    io.LimitedReader // budget bounds the bytes of one response, with its headers.
 	in        *bufio.Reader
-	out       []byte
-	idleSince time.Time
+	out       []byte          // out is the buffer for the request, which each call reuses.
+	idleSince time.Time       // idleSince is when the connection last entered the pool. It is zero during its first call.
 	raw       syscall.RawConn // raw is nil if Conn is not a socket.
 }
 
@@ -188,8 +188,8 @@ func (c *directConn) drained() bool {
 	if _, secured := c.stream.(*tls.Conn); !secured {
 		return c.in.Buffered() == 0
 	}
-	// TLS has a buffer of its own. After the deadline, a read gets only what is in there.
-	_ = c.SetReadDeadline(time.Unix(1, 0)) // if this fails, so does the read
+	// TLS has a buffer of its own. With a deadline in the past, a read returns only bytes from that buffer.
+	_ = c.SetReadDeadline(time.Unix(1, 0)) // If this fails, so does the read.
 	_, err := c.in.Peek(1)
 	return errors.Is(err, os.ErrDeadlineExceeded) && c.SetReadDeadline(time.Time{}) == nil
 }

@@ -34,13 +34,13 @@
 //
 // # Files
 //
-//	the middleware            limit, route, stacked, passon, response, statuswriter, slotwriter, forwarded
-//	public methods and types  client, request, decision, check, action, reserve, wait, requeue, verify
+//	the middleware            limit, route, prepare, address, stacked, passon, statuswriter, slotwriter, forwarded
+//	public methods and types  client, request, decision, check, action, reserve, wait, requeue, verify, credentials
 //	batches                   queue, batch, distance
 //	the choice of a node      nodes, hints, primary, standby, slow
-//	a call, and its failures  call, repeat, timeout, patience, health, background, failure, foreign, remedy
+//	a call, and its failures  call, repeat, report, timeout, patience, health, background, failure, foreign, remedy
 //	outages                   away, fallback, outage
-//	connections and JSON      address, dial, dns, direct, age, idle_*, json, reader
+//	connections and JSON      namespace, dial, dns, direct, response, age, idle_*, json, reader
 //	the permit                permit, slots, refund, visitor, waiter, exchange, upload, readahead
 //
 // The remaining sections also hold for the clients for JavaScript and Python.

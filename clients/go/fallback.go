@@ -31,7 +31,7 @@ const (
 // localLimiter has a leaky bucket for each caller.
 type localLimiter struct {
 	interval time.Duration // interval is the time in which one request drains.
-	capacity time.Duration
+	capacity time.Duration // capacity is the time in which a full bucket drains.
 	start    time.Time
 	seed     maphash.Seed
 
@@ -80,7 +80,7 @@ func (l *localLimiter) take(caller *Caller) (wait time.Duration) {
 		l.older = l.recent
 		l.recent = make(map[uint64]time.Duration)
 	}
-	l.recent[key] = emptyAt // A refused caller is stored too, so that one who keeps sending is never forgotten.
+	l.recent[key] = emptyAt // A refused caller is stored too, so that it is not forgotten while it keeps sending.
 	return wait
 }
 

@@ -18,7 +18,7 @@ const maxForwardedBytes = 512
 // forwardedKey is the key under which weirgrpc passes a call's forwarding headers to Acquire, as an http.Header.
 var forwardedKey = (*Caller)(nil)
 
-// proxyWriter is the ResponseWriter of weir proxy. That logs its own warning about a proxy in front, with another remedy.
+// proxyWriter is the ResponseWriter of weir proxy, which logs its own warning about a proxy in front, with another remedy.
 type proxyWriter interface{ WarnsOfProxies() }
 
 // warnOfProxy explains the first request that seems to count by the address of a proxy.

@@ -39,8 +39,8 @@ const (
 	idleAfter = skipTime + staleTime
 	// stuckPause is the time from the timeout of one retry to the next retry, while tests are stuck.
 	stuckPause = 2 * time.Second
-	// restFactor scales the rest of a hung node after a retry. For restFactor timeouts for each other address, a failed test
-	// permits no further retry.
+	// restFactor scales how long a hung node rests after a retry: restFactor timeouts for each other address. During that rest, a
+	// failed test permits no further retry.
 	restFactor = 3
 )
 

@@ -22,8 +22,6 @@ func serve(h http.Handler, r *http.Request) string {
 	return strings.ReplaceAll(text.String(), "\r", "") + w.Body.String()
 }
 
-// Limit adds the headers of an allowed request, and revokes the session before it writes a
-// refusal, byte for byte.
 var noContent = respond(204, "text/plain", "")
 
 func mount(pattern string, h http.Handler) *http.ServeMux {
@@ -32,6 +30,8 @@ func mount(pattern string, h http.Handler) *http.ServeMux {
 	return mux
 }
 
+// Limit adds the headers of an allowed request, and revokes the session before it writes a
+// refusal, byte for byte.
 func TestLimitAppliesDecision(t *testing.T) {
 	simulate(t, func(t *testing.T, w *world) {
 		var answer, events string

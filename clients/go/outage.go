@@ -25,7 +25,7 @@ func (t *throttle) isDue() bool {
 type outage struct {
 	effect       string      // effect ends the log message "no weir node answers; requests …".
 	unreported   atomic.Bool // unreported is true if tally is not empty. It can be read without mu.
-	starts, ends throttle
+	starts, ends throttle    // starts and ends throttle the lines about the start and the end of an outage.
 
 	mu    sync.Mutex
 	since time.Time // since is when the present outage began. It is zero while nodes answer.

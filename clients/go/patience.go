@@ -23,8 +23,8 @@ type pings struct {
 	aliveAt  time.Time // aliveAt is when the node last showed that it is alive.
 }
 
-// noteAlive notes that the node has answered a call, or that a ping to any node has been granted all its time. The cluster is
-// then overloaded, and not hung.
+// noteAlive notes that the node has answered a call, or that an overloaded node hears from it. An overloaded node shows that it
+// hears from all others by answering a ping with a patience of 1.
 func (p *pings) noteAlive() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -64,7 +64,9 @@ func (a *attempt) extend(passed time.Duration) time.Duration {
 	p := &a.node.pings
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.answered.Sub(a.began) >= a.allotted/3 { // After an earlier ping, the other nodes may not have noticed a hang yet.
+	// A ping from the first third of the allotted time does not count, because the other nodes may not have noticed a hang by
+	// then.
+	if p.answered.Sub(a.began) >= a.allotted/3 {
 		granted := int64(p.patience * float64(a.left))
 		if granted > int64(a.limit()) {
 			a.extended.Store(granted)

@@ -95,9 +95,10 @@ func withCost(checks []Check, cost int) []Check {
 type Reservation struct {
 	estimates            map[string]int
 	allowed, taken, away bool // These describe the answer to the take.
-	send                 func(ctx context.Context, action Action, costs map[string]int) error
-	slots                *slots // slots is nil if the take has got none.
-	settled              atomic.Bool
+	// send charges or refunds the given costs in the buckets of the take.
+	send    func(ctx context.Context, action Action, costs map[string]int) error
+	slots   *slots // slots is nil if the take has got none.
+	settled atomic.Bool
 }
 
 // Settle charges or refunds the difference between the units used and the estimate. It does so

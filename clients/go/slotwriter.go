@@ -21,10 +21,10 @@ type slotWriter struct {
 	release func() // release frees the slots, waits for weir's answer, and may be called again.
 	isHead  bool
 
-	started bool   // started is true once the status is set.
-	left    int64  // left is the number of bytes that the handler has yet to write. It is negative if unknown.
-	last    []byte // last is the withheld last byte, or nil.
-	conn    *hijackedSlots
+	started bool           // started is true once the status is set.
+	left    int64          // left is the number of bytes that the handler has yet to write. It is negative if unknown.
+	last    []byte         // last is the withheld last byte, or nil.
+	conn    *hijackedSlots // conn is nil unless the handler has hijacked the connection.
 }
 
 // WriteHeader implements [http.ResponseWriter].

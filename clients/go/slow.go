@@ -17,9 +17,9 @@ const (
 
 // lateness describes a node's late answers since its latest prompt one. nodePool.mu protects it.
 type lateness struct {
-	answers    int // answers counts the late answers to single requests in a row.
-	latest     time.Time
-	isReported bool
+	answers    int       // answers counts the late answers to single requests in a row.
+	latest     time.Time // latest is the time of the latest late answer, or zero.
+	isReported bool      // isReported is true once the client has logged that the node is slow.
 }
 
 func (l *lateness) isRecent(now time.Time) bool {

@@ -102,8 +102,8 @@ const echoTime = time.Second
 // discardTime is ample for the goroutine of http.TimeoutHandler to notice its deadline.
 const discardTime = 100 * time.Millisecond
 
-// awaitDiscard reports whether http.TimeoutHandler has discarded the response. Only a write can tell, because the
-// deadline that has passed may be that of other middleware.
+// awaitDiscard reports whether http.TimeoutHandler has discarded the response. Only a write reveals that, because the deadline
+// that has passed may be that of other middleware.
 func (w *statusWriter) awaitDiscard() bool {
 	for began := time.Now(); w.isBuffered && !w.isDiscarded && time.Since(began) < discardTime; {
 		time.Sleep(time.Millisecond)
@@ -220,7 +220,8 @@ func (w *statusWriter) Write(p []byte) (int, error) {
 
 // ReadFrom implements [io.ReaderFrom], so that downloads use sendfile.
 func (w *statusWriter) ReadFrom(r io.Reader) (int64, error) {
-	// The handler can still send an error if the first read fails. And only Write can tell a disconnect from a failed read.
+	// The handler can still send an error if the first read fails. Also, only Write distinguishes a disconnect from a failed
+	// read.
 	if w.status == 0 || !isFile(r) {
 		return io.Copy(struct{ io.Writer }{w}, r)
 	}

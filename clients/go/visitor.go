@@ -54,8 +54,8 @@ func (v *visitor) mayHaveCaused(status int) bool {
 	return v.isOutOfTime() && !slices.Contains(denials, status)
 }
 
-// denials are the statuses that refund even after the deadline. A stranger could otherwise spend a customer's quota by sending a
-// timeout.
+// denials are the statuses that refund even after the deadline. An outsider could otherwise spend a customer's quota by sending a
+// short timeout.
 var denials = []int{http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound}
 
 var grpcUnits = map[string]time.Duration{

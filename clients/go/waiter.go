@@ -38,7 +38,7 @@ type place struct {
 // ask has the fields that a request needs beside its Request in order to wait for a slot. With the zero value, the answer is
 // final.
 type ask struct {
-	canQueue bool
+	canQueue bool          // canQueue is true if the caller accepts a place in answer.
 	place    string        // place is empty in the first ask.
 	waited   time.Duration // waited is the time since the first ask.
 
@@ -192,7 +192,7 @@ func (w *waiter) askAfterPause(ctx context.Context) (isFinal bool, err error) {
 	if isOutOfTime || !w.client.room.isOpen() {
 		w.request.CanWait = false
 	}
-	return w.ask(context.WithoutCancel(ctx)) // Only the answer tells whether the request has taken slots and units.
+	return w.ask(context.WithoutCancel(ctx)) // Only the answer shows whether the request has taken slots and units.
 }
 
 // pause returns the time until the next ask.

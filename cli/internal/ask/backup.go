@@ -92,7 +92,8 @@ func (b *Backup) download(to, stderr io.Writer) (backupFile, error) {
 	return w, err
 }
 
-// replaceFile downloads a backup to a temporary file, and then renames that to b.File. An incomplete backup replaces no file.
+// replaceFile downloads a backup to a temporary file, and then renames that to b.File. An incomplete backup never replaces
+// b.File: if that exists, the backup goes to FILE.incomplete instead.
 func (b *Backup) replaceFile(stderr io.Writer) (backupFile, error) {
 	old, err := os.Stat(b.File)
 	exists := err == nil

@@ -21,7 +21,7 @@ type bucket struct {
 	Debt       int64   `json:"debt"`
 	Never      bool    `json:"never"`
 	Unlimited  bool    `json:"unlimited"`
-	Assumed    bool    `json:"assumed"`  // Assumed is true for a period that is not reported.
+	Assumed    bool    `json:"assumed"`  // Assumed is true for a period that is not reported, so weir knows no plan or limit for it.
 	Enforced   *bool   `json:"enforced"` // Enforced is nil for an enforced bucket.
 }
 

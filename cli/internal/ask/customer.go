@@ -16,7 +16,7 @@ type Author struct {
 	By string `help:"Your name, unless the token has one; your login name if not given." env:"-" placeholder:"NAME"`
 }
 
-// sign returns the path with the query, which may be nil, and adds the author to that.
+// sign returns the path with the query, to which it adds the author. query may be nil.
 func (a *Author) sign(path string, query url.Values) string {
 	if query == nil {
 		query = make(url.Values)

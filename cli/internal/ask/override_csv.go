@@ -47,8 +47,8 @@ func (c column) isSubject() bool { return c.field == "account" || c.field == "pa
 // page, so the rows wait in memory, compressed. An export that fails therefore writes nothing that could pass for a whole file.
 type export struct {
 	forSpreadsheet bool
-	columns        []column // columns are in the order in which they were found. Earlier rows in spool lack the later columns.
-	spool          bytes.Buffer
+	columns        []column     // columns are in the order in which they were found. Earlier rows in spool lack the later columns.
+	spool          bytes.Buffer // spool has the rows as CSV, compressed by deflate.
 	deflate        *flate.Writer
 }
 

@@ -19,12 +19,12 @@ import (
 type overrideReader struct {
 	*sheet.Reader
 	columns []column
-	zones   map[string]*time.Location
-	order   func() sheet.Order // order returns the order of day and month that the file's dates show.
+	zones   map[string]*time.Location // zones caches the results of zoneOf.
+	order   func() sheet.Order        // order returns the order of day and month that the file's dates show.
 
-	longIDs     int
+	longIDs     int      // longIDs counts the IDs with more than 15 digits, which is all that a spreadsheet keeps.
 	rounded     findings // rounded counts the long IDs that look as if a spreadsheet had rounded them.
-	retyped     findings
+	retyped     findings // retyped counts the names that a spreadsheet may have read as a date or a number.
 	durations   findings // durations counts the cells in the column "for".
 	lastTotal   findings // lastTotal has the customer of the latest row, if that may be the label of a row of sums.
 	lastSummary findings // lastSummary is like lastTotal, for a cell that only resembles such a label.

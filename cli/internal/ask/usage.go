@@ -100,7 +100,8 @@ func (u *Usage) query() (url.Values, error) {
 	if u.Above != "" {
 		number, hasSign := strings.CutSuffix(u.Above, "%")
 		percent, err := strconv.ParseFloat(strings.TrimSpace(number), 64)
-		if err != nil || !(percent >= 0) || !hasSign && 0 < percent && percent <= 1 { // 0.8 may mean 80%
+		// A bare 0.8 is refused, because it may mean 80%.
+		if err != nil || !(percent >= 0) || !hasSign && 0 < percent && percent <= 1 {
 			return nil, fmt.Errorf("--above: write a percentage such as 80%%, not %.40q", u.Above)
 		}
 		query.Set("above", strconv.FormatFloat(percent, 'f', -1, 64))

@@ -110,9 +110,9 @@ type usageCSV struct {
 	*Usage
 	to io.Writer
 
-	parts []string
-	out   *csv.Writer // out is nil until the header is written.
-	guard func(string) string
+	parts []string            // parts has the key parts that have a column, in their order.
+	out   *csv.Writer         // out is nil until the header is written.
+	guard func(string) string // guard protects a text cell from a spreadsheet.
 }
 
 func (c *usageCSV) print(page *usagePage) error {

@@ -181,8 +181,8 @@ func (r *reasons) describe(caller string) string {
 	return b.String()
 }
 
-// describeBlocks returns a sentence for each group of blocks that end together, the earliest group first. declared has the
-// credentials that the policy declares.
+// describeBlocks returns a sentence for each group of blocks that end together, the earliest group first. The later blocks
+// outlast a group, so they count toward what its sentence covers. declared has the credentials that the policy declares.
 func describeBlocks(caller string, blocks []adminapi.CallerBlock, declared []string) (text string) {
 	byEnd := func(a, b adminapi.CallerBlock) int { return a.EndsAt.Compare(b.EndsAt) }
 	rest := slices.SortedStableFunc(slices.Values(blocks), byEnd)

@@ -71,7 +71,7 @@ func (d *Document) Compare(p *policy.Policy, options Options) *Report {
 type comparison struct {
 	policy     *policy.Policy
 	operations []operation
-	knowsBase  bool
+	knowsBase  bool // knowsBase is true if --base-path has given the bases.
 	index      *index
 
 	withBase, withoutBase, withVersion matches
@@ -160,7 +160,7 @@ func (c *comparison) baseFor(route *policy.Route, o *operation) string {
 // matches is the result of one reading.
 type matches struct {
 	reaching map[*policy.Route]*operation // reaching has, for each route, one of the operations that it counts.
-	routed   map[*operation]bool
+	routed   map[*operation]bool          // routed has the operations that some route counts.
 }
 
 func match(p *policy.Policy, targets []target) matches {

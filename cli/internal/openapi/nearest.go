@@ -13,8 +13,8 @@ import (
 // index finds the operation that the author of a route has probably meant. It compares shapes: paths in lower case, without a
 // final slash, and with a colon for each parameter.
 type index struct {
-	shapes     []string // shapes are in the order of the document.
-	sorted     []string
+	shapes     []string                // shapes are in the order of the document.
+	sorted     []string                // sorted has the same shapes in lexical order, for speller.
 	positions  map[string]int          // positions has the index of each shape in shapes.
 	operations map[string][]*operation // operations has the operations of each shape.
 }

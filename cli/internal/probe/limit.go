@@ -215,8 +215,8 @@ func (p *prober) whyInconclusive(last response, took time.Duration) string {
 		window = max(window, p.first.resetAfter())
 	}
 	window = cmp.Or(p.Window, window)
-	// A full limit explains half of the 2 × --expect served requests, so returned units must explain the other half. The factor
-	// gives timers a tenth of slack.
+	// A limit serves --expect requests at once, which is half of those served. Returned units must explain the other half. The
+	// factor gives timers a tenth of slack.
 	returned := 1.1 * float64(limit) * took.Seconds() / window.Seconds()
 
 	switch {
@@ -262,7 +262,7 @@ func (r response) remaining() (units int, announced bool) {
 // windowOfSecond matches a RateLimit-Policy whose last limit, which is the route's, has a window of one second.
 var windowOfSecond = regexp.MustCompile(`;w=1(;[^,]*)?$`)
 
-// resetAfter returns the time until the bucket is full, which is at most its window, or 0 without the header.
+// resetAfter returns the time until all units have returned, which is at most the limit's window. It is 0 without the header.
 func (r response) resetAfter() time.Duration {
 	after, _ := time.ParseDuration(r.header.Get("X-RateLimit-Reset-After") + "s")
 	return after

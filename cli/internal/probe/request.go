@@ -89,7 +89,7 @@ func (r request) withHeader(name, value string) request {
 	return r.withHeaders(http.Header{http.CanonicalHeaderKey(name): {value}})
 }
 
-// withPath returns the request with another path. That must have valid escapes, and is sent as it stands.
+// withPath returns the request with another path. The path must have valid escapes, and is sent unchanged.
 func (r request) withPath(escaped string) request {
 	r.url.Path, _ = url.PathUnescape(escaped)
 	r.url.RawPath = escaped

@@ -172,7 +172,8 @@ func (p *prober) judgeCredential(ctx context.Context, d disguise) (Level, error)
 	if succeeds && o.served == most {
 		return Unsure, nil
 	}
-	for n := 1; err == nil && p.isRefused(o.last); n++ { // a shared count may refill, but not by 1, 2 and 3 in turn
+	// A shared count may refill, but not by exactly 1, 2 and 3 units in turn.
+	for n := 1; err == nil && p.isRefused(o.last); n++ {
 		if n > 3 {
 			return Fault, nil
 		}

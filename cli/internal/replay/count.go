@@ -119,7 +119,7 @@ func (t *timeline) column(at int64) *column {
 
 func (t *timeline) widen() {
 	step := 2 * t.Step
-	switch t.Step { // so that steps divide a minute, an hour and a day
+	switch t.Step { // These factors make the steps up to a day divide a minute, an hour or a day.
 	case 1, 60:
 		step = 5 * t.Step
 	case 5, 5 * 60, 3600:

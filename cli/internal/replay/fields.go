@@ -42,7 +42,7 @@ func (f *Format) named() []string {
 	return slices.DeleteFunc(names, func(name string) bool { return name == "" })
 }
 
-// bindSchemas tells the extractor which fields to find.
+// bindSchemas registers the fields of all schemas with the extractor.
 func (p *parser) bindSchemas() {
 	bind := func(flag string, usual names) (fields []*field) {
 		if flag != "" {

@@ -20,7 +20,7 @@ var errNoHost = errors.New("no host, which --host needs; log it, or name its fie
 type filter struct {
 	paths, excludePaths, hosts, excludeHosts *regexp.Regexp
 
-	sawHost bool
+	sawHost bool // sawHost is true once a line has had a host.
 }
 
 // compile returns the compiled filter, or nil if it has no patterns.

@@ -70,7 +70,7 @@ type candidate struct {
 	rank        int // rank is the index in guess.words of the name's best word.
 }
 
-// An origin says who has made a path, as far as its field shows. A lower value is closer to the client.
+// An origin is the source of a path, as far as its field shows. A lower value is closer to the client.
 type origin int
 
 const (

@@ -44,7 +44,7 @@ func merge(sources []*source, reorder time.Duration, emit func(*entry)) (late in
 type queue struct {
 	ordered []*entry
 	others  entryHeap // others has the entries that are earlier than the last of ordered.
-	size    int
+	size    int       // size is the bytes of all entries in the queue.
 }
 
 func (q *queue) push(e *entry) {

@@ -55,7 +55,7 @@ type rawEntry struct {
 	mayBeArrival    bool
 	unitAssumed     bool // unitAssumed is true if neither the line nor the user has given the unit of took.
 	unitUnknown     bool // unitUnknown is true if the line has a duration that cannot be subtracted, for lack of a unit.
-	mayBeSubrequest bool // mayBeSubrequest is true if the line is from Cloudflare, and does not say who has sent the request.
+	mayBeSubrequest bool // mayBeSubrequest is true if the line is from Cloudflare, and does not name the request's sender.
 }
 
 var (

@@ -61,8 +61,8 @@ func placeOf(path string) *place {
 	return &place{folder: loaded.Policy, namespace: ns}
 }
 
-// narrower returns a function that reduces an override of the cluster to what it means for the policy of one file. That
-// function reports whether anything is left.
+// narrower returns a function that reduces an override of the cluster to its parts for the policy of one file. The function
+// reports whether any part is left.
 func narrower(path string, alone *policy.Policy) func(*override.Override) bool {
 	at := placeOf(path)
 	if at == nil || !at.folder.HasNamespaces() {

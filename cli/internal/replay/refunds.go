@@ -23,7 +23,7 @@ type refund struct {
 }
 
 // isRefunded reports whether refund_on lists a logged status. A 429 never counts, because it may be a limiter's, and then hides
-// the application's status. Neither does a 499.
+// the application's status. A 499 never counts, because the visitor has left.
 func isRefunded(b *policy.Bucket, status int) bool {
 	if status == http.StatusTooManyRequests || status == statusVisitorLeft {
 		return false

@@ -56,7 +56,7 @@ type source struct {
 	position int64 // position is the earlier time of the latest two entries, so that one wrong date does not move it.
 
 	again       entry // again is the entry of a line that stands for several requests.
-	copies      int64 // copies is how often next must still return again.
+	copies      int64 // copies is how many more times next must return the entry in again.
 	ambiguities ambiguities
 }
 

@@ -20,7 +20,8 @@ func (r *rawEntry) setTail(tail string, unit time.Duration) {
 		r.forwarded = unlabelledHeader(tail)
 	}
 	first, _ := quotedField(tail, 0)
-	isQuoted := r.forwarded != "" && r.forwarded == first // The manual puts the header there, so no later field replaces it.
+	// weir's manual asks for the header in the first quoted field, so no later field replaces it.
+	isQuoted := r.forwarded != "" && r.forwarded == first
 	for tail != "" {
 		var word string
 		word, tail = cutWord(tail)

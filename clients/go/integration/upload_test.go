@@ -61,7 +61,7 @@ func TestWaitersDoNotStallTheUploadThatHoldsTheSlot(t *testing.T) {
 		withQueue(t, longQueue, func(t *testing.T, w *queueWorld) {
 			w.serve(w.client("api", 0), &http.Server{HTTP2: test.config}, discardBody)
 			post := w.visitor(2)
-			for range 2 { // The second round shows that the waiters of the first have given their room back.
+			for range 2 { // The second round shows that the waiters of the first no longer count against the bound.
 				began := time.Now()
 				slow, feed := io.Pipe()
 				var u uploads

@@ -18,8 +18,8 @@ type call struct {
 	ctx       context.Context   // ctx carries the permit.
 	headers   map[string]string // headers are those of weir's decision.
 	mayHide   bool              // mayHide is true if a refund may hide the headers, so they wait for a reply or the status.
-	added     sync.Once
-	hasWorked atomic.Bool // hasWorked is set once the stream has sent a message, or received one of a client stream.
+	added     sync.Once         // added lets addMetadata add the headers only once.
+	hasWorked atomic.Bool       // hasWorked is set once the stream has sent a message, or received one of a client stream.
 }
 
 // addMetadata adds the policy's headers to the response. A call that fails without a reply gets them as trailers,

@@ -90,7 +90,7 @@ func TestCallersDeadlineRefundsNothing(t *testing.T) {
 	}
 }
 
-// trailers records those of a call.
+// trailers captures the trailers of a call.
 type trailers struct {
 	grpc.ServerTransportStream
 	metadata.MD
