@@ -55,8 +55,8 @@ type commandLine struct {
 	emptyAccount bool // emptyAccount is true if an empty --account makes a list show all customers, which gets a warning.
 }
 
-// withoutOtherCommands returns an option that leaves all commands out of the parser, except the one that the arguments begin
-// with. Reading the tags of all commands would take longer than most commands run.
+// withoutOtherCommands returns an option that keeps only the command of the first argument in the parser. Reading the tags of all
+// commands would take longer than most commands run.
 func withoutOtherCommands(args []string) kong.Option {
 	var others []string
 	named := false

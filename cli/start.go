@@ -45,7 +45,7 @@ func (f *serveFlags) logStart(log *slog.Logger, rules *policy.Policy, traces boo
 
 func (f *serveFlags) usesBuiltInPolicy() bool { return f.Policy == "" && f.EnvoyConfig == "" }
 
-// logAdvice tells a new user which policy the node runs, and how to replace it.
+// logAdvice logs that the node runs the built-in policy, if it does, and how to replace that.
 func (f *serveFlags) logAdvice(log *slog.Logger) {
 	if f.usesBuiltInPolicy() {
 		log.Info("without --policy, this node runs the built-in limits of a chat API; to start your own: weir policy init > limits.yaml && weir --policy limits.yaml")

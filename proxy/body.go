@@ -94,7 +94,7 @@ func (b *body) isStream() bool { return b != nil && b.request.ProtoMajor == 2 }
 // hasBroken reports whether the visitor has left in the middle of its body, or sent a malformed one. b may be nil.
 func (b *body) hasBroken() bool { return b != nil && b.end.Load() == broken }
 
-// HasLostVisitor tells Limit whether the visitor of a request that waits for a slot has left. With HTTP/1, net/http notices
+// HasLostVisitor reports to Limit whether the visitor of a request that waits for a slot has left. With HTTP/1, net/http notices
 // that only after the end of the body. Limit would otherwise read the body ahead, which takes memory.
 func (v *visit) HasLostVisitor() bool {
 	return v.hasUnreadBody() && socket.Closed(connOf(v.request).Conn)

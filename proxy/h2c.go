@@ -48,7 +48,7 @@ func (t *transport) sendH2C(r *http.Request) (*http.Response, error) {
 // unprocessed matches the errors that prove that the application has not begun a request. net/http exports only their
 // texts. They must match from the start, because other errors quote the application, as with the reason of a GOAWAY.
 var unprocessed = regexp.MustCompile("^(?:" + strings.Join([]string{
-	// The stream came after the last one that the GOAWAY accepts. nginx sends that after 1,000 requests.
+	// The stream's ID is above the last ID that a GOAWAY accepts. nginx sends a GOAWAY after 1,000 requests.
 	`http2: Transport: cannot retry err \[http2: Transport received Server's graceful shutdown GOAWAY\]`,
 	// A new connection does not know the application's limit of streams yet.
 	`http2: Transport: cannot retry err \[stream error: stream ID \d+; REFUSED_STREAM; received from peer\]`,

@@ -58,8 +58,8 @@ func (p *Proxy) drain(ctx context.Context) {
 	}
 }
 
-// sendGoAway tells the clients of HTTP/2 to make their next calls on a new connection. Only Shutdown can do that.
-// It waits first, because Shutdown drops the requests of HTTP/1.1 that are just arriving.
+// sendGoAway asks the clients of HTTP/2 to make their next calls on a new connection. Only Shutdown can do that. sendGoAway waits
+// first, because Shutdown drops the requests of HTTP/1.1 that are just arriving.
 func (p *Proxy) sendGoAway(ctx context.Context, wait time.Duration) {
 	select {
 	case <-time.After(wait):

@@ -23,8 +23,8 @@ type pings struct {
 	aliveAt  time.Time // aliveAt is when the node last showed that it is alive.
 }
 
-// noteAlive notes that the node has answered a call, or that an overloaded node hears from it. An overloaded node shows that it
-// hears from all others by answering a ping with a patience of 1.
+// noteAlive notes that the node has answered a call, or that an overloaded node is in contact with it. An overloaded node answers
+// a ping with a patience of 1 only while it is in contact with all other nodes.
 func (p *pings) noteAlive() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

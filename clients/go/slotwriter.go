@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 )
 
-// slotWriter releases the slots of a request before its client can tell that the response is
-// complete. Otherwise the client's next request could reach weir before the release.
+// slotWriter releases the slots of a request before its client can see that the response is complete. Otherwise the client's next
+// request could reach weir before the release.
 //
 // net/http ends most responses only after the handler has returned. The exception is a response
 // of known length, so slotWriter withholds its last byte.

@@ -18,7 +18,7 @@ import (
 const DefaultMaxWaiting = 1000
 
 const (
-	// canQueueHeader tells a node that each take of the call that has can_wait accepts a place.
+	// canQueueHeader marks a call in which each take with can_wait accepts a place.
 	canQueueHeader = "Weir-Can-Queue"
 
 	// waiterPatience is how long a waiter keeps asking while no node answers, before Config.WhenAway applies. Without it,
@@ -29,7 +29,7 @@ const (
 	unansweredPause = 250 * time.Millisecond
 )
 
-// place is the part of an answer that tells a request to keep waiting.
+// place is the part of an answer that makes a request keep waiting.
 type place struct {
 	id    string
 	askIn time.Duration

@@ -16,7 +16,7 @@ import (
 	"weir/policy"
 )
 
-// previewTimeout is longer than the node's own limit, so that a node that runs out of time can still send what it has found.
+// previewTimeout is longer than the node's own limit, so that a node that runs out of time can still send its partial result.
 const previewTimeout = usageTimeout + 10*time.Second
 
 // changeOverrides is like askOverrides, but asks the node to add the effect of the change to its answer.

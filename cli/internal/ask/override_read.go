@@ -171,7 +171,7 @@ func (r *overrideReader) finalError() (line int, _ error) {
 	return 0, nil
 }
 
-// warnings returns a sentence for each way in which the rows so far may not mean what they say.
+// warnings returns a sentence for each sign that the rows so far may be read differently than their author intended.
 func (r *overrideReader) warnings() (warnings []string) {
 	if r.Guessed {
 		warnings = append(warnings, "The file is not UTF-8, and is read as Windows-1252. If that is wrong, names with accents do not match")

@@ -35,7 +35,7 @@ type importFile struct {
 	rows     []importRow
 	bad      []badRow
 	ended    []importRow // ended has the rows that are left out, because their end has passed.
-	warnings []string    // warnings say that the file may not mean what it says.
+	warnings []string    // warnings point out cells that may be read differently than intended.
 }
 
 type badRow struct {

@@ -65,7 +65,7 @@ const withSeconds = "2006-01-02 15:04:05 MST"
 
 func (s *standing) needs() string { return "needs " + printable(strings.Join(s.Needs, " or ")) }
 
-// left compares what is left with the cost of a route.
+// left compares the remaining units with the cost of a route.
 func (s *standing) left() string {
 	route := routeIn(s.TooCostly.Namespace, s.TooCostly.Route)
 	return fmt.Sprintf("%s left; %s costs %s", english.Number(s.Remaining), route, english.Number(s.TooCostly.Cost))

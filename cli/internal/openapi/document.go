@@ -43,7 +43,7 @@ var (
 type Document struct {
 	operations []operation
 	unread     []operation // unread has the paths whose methods are unknown.
-	gaps       []string    // gaps says what was not examined, and why.
+	gaps       []string    // gaps describes each part that was not examined, and why.
 	relative   []string    // relative has the first servers whose URLs are relative to that of the document.
 	unresolved string      // unresolved is the first unresolved reference that may hide the pattern of a parameter.
 }

@@ -15,7 +15,7 @@ type Report struct {
 	hasFallback bool
 	neglected   []neglectedServer
 	misses      []miss
-	gaps        []string // gaps says what was not examined, and why.
+	gaps        []string // gaps describes each part that was not examined, and why.
 }
 
 // miss is a route that matches no operation.

@@ -19,7 +19,7 @@ var (
 	negatedClass  = regexp.MustCompile(`\[\^[^\]]*\]`)
 )
 
-// maxParameters bounds what is read of one list, which aliases can repeat for each operation.
+// maxParameters bounds the parameters that are read from one list, because aliases can repeat that list for each operation.
 const maxParameters = 256
 
 // spellOut rewrites the parameters of a path that span segments. A parameter with a fixed form is replaced by its segments, such
@@ -73,7 +73,7 @@ func follow(root, o object) object {
 	return o
 }
 
-// maxSchemas bounds what is read for one parameter, because schemas can refer to each other.
+// maxSchemas bounds the schemas that are read for one parameter, because schemas can refer to each other.
 const maxSchemas = 32
 
 // patternsOf returns the patterns of a parameter, of its schema, and of the schemas that this refers to or combines.

@@ -17,10 +17,10 @@
 // allows before units can return. If another handler may have answered, the finding is only a note. A forged credential
 // is only a note, too, unless the request lacks that header and each forged value proves to have its own count.
 //
-// The probe cannot tell if the limit may have refilled, if only the global bucket has refused, or if the request lacks
-// a credential's header, and one forged value gets the same 2xx --max times. Neither can it tell for an excess that the
-// end of a fixed window would explain: twice --expect requests in a row or, in the first quarter of a --window, more
-// than 1.25 × --expect + 1.
+// The result is unsure if the limit may have refilled, or if only the global bucket has refused. It is unsure if the request
+// lacks a credential's header, and one forged value gets the same 2xx --max times. It is also unsure for an excess that the end
+// of a fixed window would explain: twice --expect requests in a row or, in the first quarter of a --window, more than 1.25 ×
+// --expect + 1.
 //
 // The probe drops the conditional headers of a GET.
 package probe

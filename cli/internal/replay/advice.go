@@ -16,7 +16,7 @@ const maxListed = 60 // maxListed bounds the field names in a message.
 
 // missingFields is the error for named fields that match no schema.
 type missingFields struct {
-	parts []string // parts lists what is missing: time, method or path.
+	parts []string // parts lists the missing parts: time, method or path.
 	named []string // named has the fields that the user has named for these parts.
 
 	// object is the line's JSON, valid until the next line. A line with columns sets the next two fields instead.
