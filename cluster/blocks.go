@@ -30,7 +30,7 @@ func (c *Cluster) HasBlocks() bool { return !c.blocks.IsEmpty() }
 type Block struct {
 	Caller uint64        // Caller is the hash of the caller. It is never 0.
 	Rest   time.Duration // Rest is how long the block lasts from now on.
-	Reason string        // Reason must not contain the character 0.
+	Reason string        // Reason is the operator's explanation of the block. It must not contain the character 0.
 	By     string        // By names the operator. Reason, By and a separating byte may have [blocks.MaxNote] bytes.
 }
 

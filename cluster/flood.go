@@ -32,13 +32,17 @@ import (
 // dropQuery asks a node to drop counters. The answer is their number.
 var dropQuery = query.New("junk", query.JSON[drop](), query.Number)
 
-// drop asks all holders to drop disposable counters.
+// drop asks all holders to drop disposable counters, to free capacity. A counter is disposable if a flood has probably left it:
+// callers can invent its key, and it has counted only one request.
 type drop struct {
-	UpTo   int64  `json:"up_to"`   // UpTo also makes counters with at most this many units disposable.
-	Last   rank   `json:"last"`    // Last is the rank of the last counter to drop.
-	Salt   uint64 `json:"salt"`    // Salt makes the lots of each drop different.
-	Purge  bool   `json:"purge"`   // Purge is true if an operator has asked. No approximate counts are kept then.
-	DryRun bool   `json:"dry_run"` // DryRun only counts the counters.
+	UpTo int64 `json:"up_to"` // UpTo also makes counters with at most this many units disposable.
+	// Last is the rank of the last counter to drop. The oldest counters rank first, and those after Last stay.
+	Last rank `json:"last"`
+	// Salt goes into the hash that orders counters of the same age, so that each drop breaks ties differently.
+	Salt uint64 `json:"salt"`
+	// Purge is true if an operator has asked. The dropped units are then forgotten, instead of kept as approximate counts.
+	Purge  bool `json:"purge"`
+	DryRun bool `json:"dry_run"` // DryRun only counts the counters.
 }
 
 // rank is the order in which disposable counters are dropped. The oldest go first, so that a real customer has the most time for

@@ -16,7 +16,8 @@ import (
 // group is a group of checks on its way to the node that decides it. The first node, which has received the request, makes a
 // group for checks that it cannot decide at once. A node to which the checks are forwarded does the same.
 type group struct {
-	checks  []leaky.Check
+	checks []leaky.Check
+	// round has the action to apply to the checks, and says what to do if no node answers.
 	round   txn.Round
 	results []leaky.Result // results has what the deciding node returned. It is empty until then.
 	route   holder.Route   // route is what the last node has done with the group, or says to do next.
@@ -35,11 +36,15 @@ type group struct {
 	maybeTaken bool
 
 	// Only the first node uses the fields below.
-	reply  *txn.Reply // reply is where the caller of Decide finds the outcome.
-	path   holder.Path
-	latest Reason // latest says why the last node has not decided the group.
-	reason Reason // reason is the first reason other than ReasonNoHolder, or ReasonNoHolder if there was no other.
-	err    error  // err is the error that caused reason, or nil if no failed call did.
+	reply *txn.Reply // reply is where the caller of Decide finds the outcome.
+	// path has the node to ask next, and chooses another one after a redirect or a failure.
+	path holder.Path
+	// latest says why the last node has not decided the group. If that node knew no holder, one further node is tried.
+	latest Reason
+	// reason is the first reason other than ReasonNoHolder, or ReasonNoHolder if there was no other. The metrics and the log give
+	// it if no node decides the group.
+	reason Reason
+	err    error // err is the error that caused reason, or nil if no failed call did.
 }
 
 // receiver is the next node for some groups, with what their call says about their way so far. Groups with equal receivers can

@@ -62,26 +62,32 @@ const (
 // observer logs what becomes of the members, once for each event. Only the goroutine that ticks
 // the partitions uses it.
 type observer struct {
-	log      *slog.Logger
+	log *slog.Logger
+	// replicas is the number of replicas of each partition. With 0, the log says that the counts of a failed member are lost.
 	replicas int
-	members  map[string]*observed
+	// members has, by name, what the observer has last seen and logged of each member, so that it logs only changes.
+	members map[string]*observed
 }
 
-// observed is a member as the observer knows it. Its times are on the steady clock.
+// observed is a member as the observer knows it. Its times are on the steady clock. A trouble is a class of problems: the member
+// is absent, takes part badly, or cannot be called.
 type observed struct {
+	// Member is the member as the last view showed it. Another boot number in the next view reveals a restart.
 	ring.Member
-	// active is true once the observer has seen the member active.
+	// active is true once the observer has seen the member active. The log announces that only once, and words the failure of a
+	// member that was still starting differently.
 	active bool
-	// trouble is the member's present trouble.
+	// trouble is the member's present trouble, or none.
 	trouble trouble
-	// since is when that trouble began.
+	// since is when that trouble began. Most troubles are logged only after they have lasted for some seconds.
 	since int64
-	// logged is the trouble that the last log line about the member named.
+	// logged is the trouble that the last log line about the member named. The next line waits for another trouble, or for none.
 	logged trouble
-	// loggedAt has the time at which each trouble was last logged, or 0 if it never was.
+	// loggedAt has the time at which each trouble was last logged, or 0 if it never was. It keeps a warning from being repeated
+	// within reportAgain.
 	loggedAt [troubles]int64
-	// differs is when the member's policy began to differ from this node's. It is 0 if they are the same or the member is
-	// not active, and -1 once the difference is logged.
+	// differs is when the member's policy began to differ from this node's. It is 0 if they are the same or the member is not
+	// active, and -1 once the difference is logged. A difference is logged once it has lasted for rollOut.
 	differs int64
 }
 
@@ -137,8 +143,9 @@ func (c *Cluster) observe(now int64) {
 	c.logTakeovers(now, members.view)
 }
 
-// contact is how this node reaches another member.
+// contact is how this node reaches another member. The observer chooses its log line about the member by it.
 type contact struct {
+	// Health says for how long the member has been silent, and how late it answers heartbeats.
 	holder.Health
 	failed bool  // failed is true if gossip reports the member as failed.
 	oneWay bool  // oneWay is true if the member's calls arrive here, but this node cannot call it.

@@ -68,17 +68,23 @@ const (
 	mute                // mute means that this node can call none of its peers, although they live.
 )
 
-// oneWay detects members that can only call out, and whether this node is cut off in either direction.
+// oneWay detects members that can only call out, and whether this node is cut off in either direction. It looks at the peers'
+// signs of life once a second, in rounds.
 type oneWay struct {
-	// state is this node's isolation, as of the last round.
+	// state is this node's isolation as of the last round: connected, uncalled if no peer calls it, or mute if it can call none.
+	// A node that is not connected is alone.
 	state atomic.Uint32
-	// names has the members that can only call out, including this node if it is uncalled. It is nil before the first round.
+	// names has the members that can only call out, including this node if it is uncalled. It is nil before the first round. The
+	// status shows them.
 	names atomic.Pointer[[]string]
 
 	// Only the goroutine that ticks the partitions uses the fields below.
-	roundAt int64                  // roundAt is when the present round began, on the steady clock.
-	silent  int                    // silent is the number of rounds in a row without any sign, although peers were active.
-	healed  int                    // healed is the number of rounds in a row with an answered heartbeat.
+	roundAt int64 // roundAt is when the present round began, on the steady clock.
+	// silent is the number of rounds in a row without any sign, although peers were active. A few such rounds make this node
+	// mute.
+	silent int
+	// healed is the number of rounds in a row with an answered heartbeat. After healedRounds, this node is connected again.
+	healed  int
 	toSelf  direction              // toSelf is the evidence that no peer can call this node.
 	toPeers map[rpc.Node]direction // toPeers has the evidence that this node cannot call a peer, for the peers that have any.
 }

@@ -14,7 +14,8 @@ import (
 type refusals struct {
 	version atomic.Uint64 // version grows whenever refusals are forgotten. A refusal has the version from before its call.
 	oldest  atomic.Uint64 // oldest is the oldest version whose refusals are still valid.
-	slots   [refusalSlots]refusalSlot
+	// slots has the cached refusals, each at the position that its count's fingerprint selects.
+	slots [refusalSlots]refusalSlot
 }
 
 const (
@@ -30,6 +31,7 @@ type refusalSlot struct {
 	// seen is the fingerprint of the last refusal. A count is cached only if the last two refusals
 	// in this slot are its own, because most counts refuse once.
 	seen atomic.Uint64
+	// last is the cached refusal, or nil.
 	last atomic.Pointer[refusal]
 
 	oldest atomic.Uint64 // oldest is the oldest version whose refusals are still valid in this slot. A refund raises it.
@@ -37,13 +39,16 @@ type refusalSlot struct {
 
 // refusal is a cached refusal. It applies only to a check with the same fingerprint, rule and cost.
 type refusal struct {
-	version     uint64 // version is that of the cache before the call that brought the refusal.
+	// version is that of the cache before the call that brought the refusal. Forgetting raises the oldest valid version above it,
+	// even while that call is under way.
+	version     uint64
 	fingerprint uint64
 	rule        leaky.Rule
 	cost        int64
 	result      leaky.Result
-	answered    int64 // answered is when the refusal arrived, on the steady clock.
-	until       int64 // until is when the cache stops repeating the refusal, on the steady clock.
+	// answered is when the refusal arrived, on the steady clock. A repetition shortens its waits by the time since.
+	answered int64
+	until    int64 // until is when the cache stops repeating the refusal, on the steady clock.
 }
 
 // slot returns the slot of a fingerprint. It ignores the lowest bit, which is a flag and not random, see [leaky.Invented].

@@ -18,7 +18,9 @@ import (
 // awaitedMembers wraps the roster, and passes an operator's orders on to the failure detector too. The detector has its own list
 // of awaited members, because it awaits a member until this node has seen it, whatever the other nodes have seen.
 type awaitedMembers struct {
+	// Roster lists the members that this node knows, and which of those from before its start have not returned.
 	*roster.Roster
+	// c is the cluster, whose failure detector gets the orders to stop awaiting members.
 	c *Cluster
 }
 

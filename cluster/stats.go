@@ -68,7 +68,9 @@ type Replication struct {
 	Held         int           // Held is the number of partitions that this node holds.
 	Unheld       int           // Unheld is the number of partitions whose holder this node has sought for unheldFor.
 	Moving       int           // Moving is the number of partitions that are being copied or handed over.
-	Inherited    int           // Inherited is the number of words that lineages keep until missing copies are merged.
+	// Inherited is the number of words that partitions keep besides their counts, as a record of what earlier holders had
+	// counted. They take memory until the copies of missing nodes are merged.
+	Inherited int
 }
 
 // unheldFor is how long a partition must lack a holder to count as unheld. Any failure that nodes can handle is over sooner.

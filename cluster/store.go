@@ -11,13 +11,16 @@ import (
 
 // store is the cluster as the [txn.Store] of one executor. It reuses its slices in each call of Decide, which is in decide.go.
 type store struct {
-	cluster    *Cluster
-	replies    []txn.Reply
-	results    []leaky.Result // results is the memory behind the Results of all replies.
-	groups     []group        // groups has the groups of this round that decideHeld could not decide.
-	undecided  []*group       // undecided points to the elements of groups that are not done yet.
+	cluster *Cluster
+	// replies has the reply for each group of the present call. Decide returns it.
+	replies   []txn.Reply
+	results   []leaky.Result // results is the memory behind the Results of all replies.
+	groups    []group        // groups has the groups of this round that decideHeld could not decide.
+	undecided []*group       // undecided points to the elements of groups that are not done yet.
+	// deliveries has the undecided groups, sorted into one list for each node that gets them next.
 	deliveries []delivery
-	calls      []rpc.Call
+	// calls has one call for each of these nodes, so that all are sent at once without further goroutines.
+	calls []rpc.Call
 }
 
 // NewStore returns a store that decides at the holders of the partitions. Reusing it saves allocations.

@@ -9,7 +9,8 @@ import (
 // window is part of the key. The zero Former means that there is no such count.
 type Former struct {
 	Fingerprint uint64
-	Window      time.Duration
+	// Window is the window under which that count was spent. The holder needs it to convert the count to the present window.
+	Window time.Duration
 }
 
 // Carry converts a word of the same kind from another window to this rule's window, so that a change of the window does not

@@ -66,10 +66,12 @@ type Traits struct {
 	// Name is how messages and admin answers spell the kind.
 	Name string
 
-	// Field is the field that chooses the kind in a policy or a check. It is empty if only the rules of operations have the kind.
+	// Field is the setting, such as window or period, whose presence chooses the kind in a policy or a check. It is empty if only
+	// the rules of operations have the kind.
 	Field Fields
-	// Options has the fields that the kind accepts beside Field.
-	Options  Fields
+	// Options has the further settings, such as burst, that the kind accepts beside Field.
+	Options Fields
+	// MinLimit and MaxLimit are the lowest and the highest limit that [NewRule] accepts for the kind.
 	MinLimit int64
 	MaxLimit int64
 
@@ -93,7 +95,8 @@ type Traits struct {
 	DebtWindows int64
 	// MinDebt replaces DebtWindows as the greatest debt if it is the longer time.
 	MinDebt time.Duration
-	// Metered says that a bucket of this kind counts the cost of requests, even if its policy does not say so.
+	// Metered says that a bucket of this kind counts the cost that each request states, instead of one unit for each request,
+	// even if its policy does not say so.
 	Metered bool
 	// NoRefund says that a refund cannot undo a take.
 	NoRefund bool

@@ -37,13 +37,15 @@ var (
 // Rule is a kind, a limit and a window. [NewRule] is the only way to make one, so its
 // values are always within bounds. The zero Rule refuses everything.
 type Rule struct {
-	kind  Kind
+	// kind selects the algorithm by which the rule counts, such as a bucket that drains or a period of the calendar.
+	kind Kind
+	// limit is the number of units that an empty bucket admits. A limit of 0 is a ban, which refuses every take.
 	limit int64
-	// window is in nanoseconds, as is interval.
+	// window is the time over which the limit applies. It is in nanoseconds, as is interval.
 	window int64
-	// interval is the time in which one unit drains: T of the package comment. In a Period it is the time that is left, see
-	// [Rule.EndingIn]. In a ban, and for the other kinds that are [Traits.Absolute], it equals window. Quota and Lockout do not
-	// use it.
+	// interval is the time in which one unit drains, window/limit, which the package comment calls T. In a Period it is the time
+	// that is left, see [Rule.EndingIn]. In a ban, and for the other kinds that are [Traits.Absolute], it equals window. Quota
+	// and Lockout do not use it.
 	interval int64
 }
 

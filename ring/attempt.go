@@ -20,7 +20,8 @@ type attempt struct {
 
 // outcome says how a run has ended.
 type outcome struct {
-	err      error
+	err error
+	// timedOut says that the run has failed after its whole timeout, so that the next run gets more time.
 	timedOut bool
 }
 

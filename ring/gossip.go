@@ -19,7 +19,8 @@ import (
 // gossip is a running instance of the membership library.
 type gossip struct {
 	*memberlist.Memberlist
-	// keys is nil if the cluster has no secret.
+	// keys has the keys that encrypt the gossip, so that they can be rotated while it runs. It is nil if the cluster has no
+	// secret.
 	keys *memberlist.Keyring
 }
 
@@ -69,6 +70,7 @@ func listenGossip(ip net.IP, port int, log *slog.Logger) (Transport, int, error)
 // sockets is the library's transport, except that Shutdown also ends attempts to connect.
 type sockets struct {
 	Transport
+	// ctx is the context of all attempts to connect. Shutdown ends it by cancel.
 	ctx    context.Context
 	cancel context.CancelFunc
 }
@@ -165,7 +167,8 @@ func (g *gossip) setKeys(keys []Key) error {
 // libraryLog receives the log of the gossip library, and turns a few of its lines into warnings. The rest is only for debugging,
 // because peers can cause any amount of it.
 type libraryLog struct {
-	log  *slog.Logger
+	log *slog.Logger
+	// acks shows whether a member has lately answered over UDP. That decides whether a warning blames the load or a closed port.
 	acks *udpAcks
 }
 

@@ -25,17 +25,20 @@ const (
 // to 20 MiB for each of any number of streams.
 type guard struct {
 	Transport
+	// log gets a warning when a stream is closed because there are too many.
 	log *slog.Logger
 	// accepted hands the streams that peers have opened to the library.
 	accepted chan net.Conn
 	// open has the streams that peers have opened, and closes one if there are too many.
 	open fair.Conns
-	// extra maps an address to the time.Duration that [guard.extend] adds to the timeouts of joins there.
+	// extra maps an address to the time.Duration that [guard.extend] adds to the timeouts of joins there. An address at which
+	// joins have timed out gets more time, although the library has one timeout for all addresses.
 	extra sync.Map
 
 	// ctx ends with Shutdown.
-	ctx     context.Context
-	cancel  context.CancelFunc
+	ctx    context.Context
+	cancel context.CancelFunc
+	// workers lets Shutdown wait for the goroutines that accept and discard streams.
 	workers sync.WaitGroup
 }
 
@@ -120,6 +123,7 @@ func (g *guard) accept() {
 // stream is a connection of limited size and duration.
 type stream struct {
 	net.Conn
+	// guard has made the stream. Close removes the stream from that guard's list of open streams.
 	guard *guard
 	// timer closes the connection when its time is over.
 	timer *time.Timer

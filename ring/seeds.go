@@ -46,14 +46,17 @@ func CheckSeeds(seeds []string) error {
 // seed is an entry of Config.Seeds, with the result of its look-ups.
 type seed struct {
 	host, port string
-	lookup     attempt
-	// found and took are the addresses that a run of lookup has found, and the time that it needed. That run owns both until it ends.
+	// lookup resolves host in the background, so that slow DNS does not hold up the joins at known addresses.
+	lookup attempt
+	// found has the addresses that a run of lookup has found. That run owns found and took until it ends.
 	found []string
-	took  time.Duration
+	// took is how long that run needed. Only a quick "not found" shows that the name is gone. A slow one may be a resolver's
+	// timeout, which must not drop the seed's addresses.
+	took time.Duration
 	// ips has the addresses of the last successful look-up, or host itself if that is an IP. It is empty before the first
 	// success, once the name is gone, and after look-ups have failed for keepAddresses.
 	ips []string
-	// at is the time of the last successful look-up, or zero.
+	// at is the time of the last successful look-up, or zero. It bounds how long ips is kept while DNS fails.
 	at time.Time
 }
 

@@ -23,17 +23,20 @@ func (s State) String() string { return [...]string{"joining", "active", "leavin
 
 // Member describes one node.
 type Member struct {
+	// Name identifies the node in the cluster, and determines which partitions it owns.
 	Name string
 	// Boot is a random number that distinguishes the runs of a node. Each start chooses another one.
-	Boot  uint64
+	Boot uint64
+	// State says whether the node is joining, active, leaving or failed. Only active members own partitions.
 	State State
 	// Gossip, RPC, HTTP and Admin are the host:port of each listener, as others reach it.
-	Gossip  string
-	RPC     string
-	HTTP    string
-	Admin   string
+	Gossip string
+	RPC    string
+	HTTP   string
+	Admin  string
+	// Version is the release of weir that the node runs, for operators.
 	Version string
-	// Policy is the hash of the policy that the node uses.
+	// Policy is the hash of the policy that the node uses. It reveals nodes that enforce different limits.
 	Policy string
 	// Zone is the node's availability zone, or "". Gossip does not carry it, so [View.WithZones] adds it.
 	Zone string
@@ -42,7 +45,7 @@ type Member struct {
 // View is the membership at one moment, with the placement that follows from it. It is
 // immutable.
 type View struct {
-	// digest is a hash of everything that the placement depends on.
+	// digest is a hash of everything that the placement depends on. Views with the same digest agree on all owners and replicas.
 	digest uint64
 	// members is sorted by name.
 	members []Member

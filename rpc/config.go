@@ -25,10 +25,12 @@ func (n Node) IsZero() bool { return n == Node{} }
 type Config struct {
 	Self Node
 
-	// Zone is the availability zone that the server states, of at most MaxName bytes.
+	// Zone is this node's availability zone, of at most MaxName bytes. The server states it in each handshake, so that peers can
+	// place replicas in other zones.
 	Zone string
 
-	// Primary is the name that the server states as its choice of a primary, of at most MaxName bytes.
+	// Primary names the node that should own all partitions, in at most MaxName bytes, or is empty for none. The server states it
+	// in each handshake, so that all nodes can choose the same primary.
 	Primary string
 
 	// Clock returns the time by which this node decides, in Unix nanoseconds, never
@@ -40,7 +42,8 @@ type Config struct {
 	// Replies wait for it, so it must return soon.
 	Behind func(peer string, by time.Duration)
 
-	// Heard is called for each handshake and each reply of a peer, even if the reply's call has ended. It must return soon.
+	// Heard is called for each handshake and each reply of a peer, even if the reply's call has ended. It must return soon. The
+	// caller counts these as signs of life.
 	Heard func(peer Node)
 
 	// Patience returns how much longer to wait for a peer when the timeout of a call is over. It is called again until it returns
@@ -66,7 +69,7 @@ type Config struct {
 	// default discards them.
 	Log *slog.Logger
 
-	// Stats may be shared by any number of clients and servers.
+	// Stats counts calls, connections and messages. It may be shared by any number of clients and servers.
 	Stats *Stats
 }
 

@@ -49,7 +49,9 @@ func (c Code) Error() string { return "rpc: " + c.String() }
 // Error is the error of a call. A Handler returns it to choose the code and text that its
 // caller receives. Do not change an Error after returning it: callers may share it.
 type Error struct {
+	// Code is the kind of failure, such as a timeout or a lost connection.
 	Code Code
+	// Text describes the failure for operators. It may be empty.
 	Text string
 	Peer string // Peer is the name of the other node. A handler leaves it empty.
 	Sent bool   // Sent says that the peer may have received the request, and decided it.

@@ -34,7 +34,7 @@ type frameReader struct {
 	buf []byte
 	// start and end delimit the bytes of buf that have arrived, but that next has not yet returned.
 	start, end int
-	// armed is the read deadline that fill has set on nc, or zero if there is none.
+	// armed is the read deadline that fill has set on nc, or zero if there is none. It saves setting the same deadline again.
 	armed time.Time
 	// stopped is true once stop has been called.
 	stopped atomic.Bool

@@ -42,9 +42,11 @@ var (
 type DecideRequest struct {
 	// Hop is 0 if the receiver may answer with the name of the holder. From 1 on, the receiver itself passes on the groups that
 	// it does not hold, with Hop raised by 1.
-	Hop    uint8
+	Hop uint8
+	// Action says what to do with all groups, such as to take, peek or refund.
 	Action leaky.Action
-	// Failed is the node whose failure has made the sender ask this one, or the zero Node.
+	// Failed is the node whose failure has made the sender ask this one, or the zero Node. If that node holds the partition, its
+	// replica may take over.
 	Failed Node
 
 	// Groups are independent of each other. None is empty.

@@ -13,7 +13,8 @@ const MaxChunk = 64 << 10
 // maxStampHead is the most bytes of a stamp without its chunk. The length of a chunk of exactly MaxChunk takes two more.
 const maxStampHead = 50
 
-// Stamp says which state of a partition a message is about, and may carry a piece of its encoded lineage.
+// Stamp says which state of a partition a message is about, and may carry a piece of its encoded lineage. A lineage is the
+// numbered history of a partition's counts, by which a merge of two copies counts no unit twice.
 //
 // Package holder also uses stamps for other values. An offer has the age of its copy in Revised. The reply to a survey may report
 // a lost member: Lineage is then 1, Clock is the time of the loss, and Number is how long the lost counts would last. Such a
@@ -21,14 +22,15 @@ const maxStampHead = 50
 type Stamp struct {
 	// Lineage is the ID of the partition's lineage. It is 0 if the message has no stamp.
 	Lineage uint64
-	// Revised is the number of the last change to the lineage itself.
+	// Revised is the number of the last change to the lineage itself. A copy with another number needs the whole lineage again.
 	Revised uint64
 	// Number is the number of the partition's last change. In an update it is 0 unless that batch completes the receiver's copy.
 	Number uint64
 
 	// Clock is the instant at which the lineage was encoded. It is converted to the receiver's clock like a word.
 	Clock leaky.Word
-	// Late is by how much the receiver has made Clock later still, because the frame seemed late. It is not sent.
+	// Late is by how much the receiver has made Clock later still, because the frame seemed late. It is not sent. The receiver
+	// subtracts it from the times of logged changes, which a merge must order by their real times.
 	Late time.Duration
 	// Size is the length of the whole encoded lineage, in bytes. The empty first batch of a copy has 1, to say that a lineage
 	// follows.

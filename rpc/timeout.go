@@ -19,18 +19,21 @@ const (
 // So the time passes in parts, and a part that took much too long does not count.
 type timeout struct {
 	timer *time.Timer
+	// clock reads the time in nanoseconds, to measure how long each part really took.
 	clock func() int64
 	// part is the time for which the timer runs at once. left is the time that remains, including the present part.
 	part, left time.Duration
-	// total is the length of the timeout with all its extensions.
+	// total is the length of the timeout with all its extensions. [Config].Patience gets it as the time that the call has waited.
 	total time.Duration
 	// awake is the latest reading of clock, or 0 if there is none. A long gap until the next reading shows a pause.
 	awake int64
-	// pauses is the number of parts in which this process has stood still.
+	// pauses is the number of parts in which this process has stood still. Beyond maxPauses such parts do count, so that every
+	// call ends.
 	pauses int
-	// resumed says that the present part follows a pause.
+	// resumed says that the present part follows a pause. In that part, wait ignores the end of its context, so that a reply that
+	// is already waiting can still be read.
 	resumed bool
-	// over says that wait has given up. extend clears it.
+	// over says that wait has given up, so that further calls that share the timeout give up at once. extend clears it.
 	over bool
 }
 

@@ -28,7 +28,7 @@ type writer struct {
 	room sync.Cond
 	// queue has the encoded frames that are not yet being written.
 	queue *encoder
-	// by is the deadline of all writes. It is zero until hurry sets it.
+	// by is the deadline of all writes, which bounds the time that a server takes to close. It is zero until hurry sets it.
 	by time.Time
 	// writing says that run is awake. Its frames must leave first, so flush must not write.
 	writing bool

@@ -7,11 +7,15 @@ import (
 )
 
 // approximation is the approximate count of one key at one instant: what the sketch knows about a key that has no count in the
-// table. The sketch can count too many units, but never too few.
+// table. The sketch can count too many units, but never too few. The sketch consists of grids, which are arrays of counters that
+// many keys share.
 type approximation struct {
+	// table is the table of the key's partition. The key gets an exact count there once the node has capacity.
 	table *Table
+	// check has the key, the rule and the cost to decide.
 	check *leaky.Check
-	now   int64
+	// now is the instant of the decision, in Unix nanoseconds.
+	now int64
 
 	// class selects the grids of the sketch in which the check's rule counts.
 	class Class
@@ -19,9 +23,11 @@ type approximation struct {
 	after int64
 	// units is how many units the key seems to have spent, including shared.
 	units int64
-	// shared is the part of units that comes from the grids of another class, which [sharedClass] chooses.
+	// shared is the part of units that was counted under another class, which [sharedClass] chooses: the waits that a
+	// CooldownStart has begun for a cooldown, or the units of a counter that was dropped under an unknown rule.
 	shared int64
-	// sharedUntil is when the last of the shared units return, or 0 if there are none.
+	// sharedUntil is when the last of the shared units return, or 0 if there are none. A wait that depends on these units must
+	// last until then.
 	sharedUntil int64
 }
 

@@ -26,7 +26,8 @@ const (
 type entry struct {
 	// fingerprint is 0 while the entry is empty. It changes only once.
 	fingerprint atomic.Uint64
-	// state is the [leaky.Word], or moved.
+	// state is the count's [leaky.Word]. It is the constant moved once a rebuild has copied or dropped the word, which sends
+	// probes on to the next generation.
 	state atomic.Int64
 }
 

@@ -28,21 +28,28 @@ type measured interface {
 
 // Inflow measures by how many new keys a [Room] has grown, without the copies from other nodes and files. It is safe for
 // concurrent use.
+//
+// Copies can use up the share of the capacity that the room gives to invented keys. New invented keys may then exceed that share
+// by a number of counts, the allowance.
 type Inflow struct {
+	// room supplies the numbers of counts, and of decisions without capacity, from which growth is computed.
 	room measured
 	// capacity is a copy of the room's capacity, so that the compiler inlines Allows.
 	capacity int64
 
 	// mu serializes the writers of the fields below. Decisions only read them, and take no lock.
 	mu sync.Mutex
-	// inherited is the value of [Room.Held] from which growth counts.
+	// inherited is the number of counts in the room, by [Room.Held], from which growth counts. It rises with each copy that
+	// arrives, so that copies do not look like a flood.
 	inherited atomic.Int64
-	// ceiling is the value of [Room.Held] at which the allowance is spent.
+	// ceiling is the number of counts in the room, by [Room.Held], at which the allowance is spent.
 	ceiling atomic.Int64
-	// forgiven is the number of decisions that had found no capacity before growth began to count.
+	// forgiven is the number of decisions that had found no capacity before growth began to count. Only later ones count as
+	// demand of new keys.
 	forgiven atomic.Int64
 	// wasUncrowded becomes true when a review finds that the room is not crowded, and that the invented counters of the node's
-	// own partitions take less than half of the capacity.
+	// own partitions take less than half of the capacity. Until then, the node may have started with the counters of an earlier
+	// flood, so a drop may hit any counter with a single unit.
 	wasUncrowded atomic.Bool
 }
 

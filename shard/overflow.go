@@ -13,7 +13,8 @@ import (
 // Other kinds count in the sketch on a full node, but a sketch could not release a slot. A plain list is enough: a released slot
 // leaves nothing behind, so only running requests take memory, however many keys they have.
 type overflowSlot struct {
-	// ticket is the request's [leaky.Check].Ticket. An overflow slot with the ticket 0 cannot be released or renewed.
+	// ticket is the request's [leaky.Check].Ticket, by which a release or a renewal finds the slot. An overflow slot with the
+	// ticket 0 cannot be released or renewed.
 	ticket uint64
 	// until is when the slot expires, on the clock of this table.
 	until int64

@@ -17,10 +17,11 @@ import (
 // A queue is neither copied nor saved, because only the order of requests depends on it, never the limit. Each request says how
 // long it has waited. So it regains its position after its place has lapsed, or at a new holder, and no two clocks are compared.
 
-// waiter is the place of one request in a queue.
+// waiter is the place of one request in the queue for the slots of a concurrency limit. The request keeps it by asking again.
 type waiter struct {
+	// ticket identifies the request, so that each ask finds its place again. It also orders waiters that arrived at one instant.
 	ticket  uint64
-	arrived int64 // arrived is the instant of the request's first ask, on the clock of this table.
+	arrived int64 // arrived is the instant of the request's first ask, on the clock of this table. It orders the queue.
 	lapses  int64 // lapses is the instant at which the place ends, unless the request asks again.
 	limit   int64 // limit is the request's limit, because plans can have different limits in one count.
 }
@@ -68,12 +69,12 @@ func (q *queue) find(w waiter) int {
 	return -1
 }
 
-// queues has the queues of a table.
+// queues has the queues of a table, in which requests wait for the slots of concurrency limits.
 type queues struct {
 	// exist is true while the table has a queue. It is read without mu, so that a table without queues needs no lock.
 	exist atomic.Bool
 	// movedAt is when the table last took over counts from another node, on the clock of this table. It is 0 if that never
-	// happened.
+	// happened. That node's queues are lost, so its waiters get no slot until all of them have had the time to ask here.
 	movedAt atomic.Int64
 
 	mu sync.Mutex

@@ -19,16 +19,19 @@ import (
 // secondGrace is how long such a count outlives its second, for nodes whose wall clocks are behind.
 const secondGrace = int64(2 * time.Second)
 
-// secondCount is the count of a one-second period that this table has begun.
+// secondCount is the count of a one-second period that this table has begun. The table empties it early, because it would
+// otherwise use capacity for up to two minutes.
 type secondCount struct {
 	fingerprint uint64
 	// due is when to empty the count: secondGrace after the end of its period.
 	due int64
-	// expiry is the latest expiry that the count's tally can have, unless an edit of the calendar has prolonged the period.
+	// expiry is the latest expiry that the count's tally can have, unless an edit of the calendar has prolonged the period. A
+	// count with a later expiry is therefore not emptied.
 	expiry int64
 }
 
-// secondCounts has a table's counts of one-second periods that it has not yet reported as empty.
+// secondCounts has a table's counts of one-second periods that it has not yet reported as empty. The table empties them soon
+// after their second, and reports that so that the replica frees their capacity too.
 type secondCounts struct {
 	// mu protects list. Lock it before Table.mu.
 	mu sync.Mutex

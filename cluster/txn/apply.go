@@ -104,9 +104,11 @@ type TableStore struct {
 	*shard.Table
 	Now int64 // Now is the instant at which the store decides.
 
+	// nearLimit remembers the counts that were lately over half full, at which transactions peek before they take.
 	nearLimit NearLimit
-	results   []leaky.Result
-	replies   []Reply
+	// results is the memory behind the Results of replies. Each call of Decide reuses both slices.
+	results []leaky.Result
+	replies []Reply
 }
 
 // NearLimit implements [Store].

@@ -10,7 +10,8 @@ import (
 	"weir/leaky"
 )
 
-// claim is what the earlier transactions of a round may still take from one count. Both fields are in the unit of [weight].
+// claim is what the earlier transactions of a round may still take from one count. A later transaction waits for the next round
+// unless its own cost fits as well. Both fields are in the unit of [weight]: a time for a count that drains, and otherwise units.
 type claim struct {
 	taken int64 // taken is the sum of what these transactions may take. It is 0 if none of them claims the count.
 	left  int64 // left is the least that any of them has found left. They can have different limits.

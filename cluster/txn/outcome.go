@@ -10,10 +10,17 @@ import (
 // Outcome is what became of one check.
 type Outcome struct {
 	leaky.Result
-	Cause  Cause
-	Leads  bool  // Leads is true if the check is among the [Txn].Leading checks of its transaction.
+	// Cause says where the result comes from: the holder's exact count, this node's own count, an approximate count, or no count
+	// at all, because a node was full or unreachable or an earlier check has refused. It shows whether the result is exact, and
+	// whether a refund would find the units.
+	Cause Cause
+	// Leads is true if the check is among the [Txn].Leading checks of its transaction, whose units stay spent even if a later
+	// check refuses.
+	Leads  bool
 	Excess int64 // Excess is how many units of a period, or slots, are used beyond the limit. Remaining is then 0, never negative.
 
+	// withheld has the units and the time by which a running penalty has lowered Remaining and lengthened ResetAfter, so that
+	// [Outcome.Counted] can return the count's real state.
 	withheld withheld
 }
 

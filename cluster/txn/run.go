@@ -7,7 +7,8 @@ import (
 	"weir/leaky"
 )
 
-// Executor runs transactions on a store. It reuses its memory, so calls of Run must not overlap.
+// Executor runs transactions on a store. It reuses its memory, so calls of Run must not overlap. A round is one call of the
+// store, with groups of checks from all transactions.
 type Executor struct {
 	store  Store
 	groups []group         // groups has the groups of the next round.
@@ -18,8 +19,10 @@ type Executor struct {
 	claims    map[uint64]claim
 	penalties map[uint64]penaltyUse
 
-	open    []*Txn        // open has the transactions that takeAll has not finished.
-	guarded []leaky.Check // guarded is the buffer in which sendGuarded puts guards in front of the checks.
+	open []*Txn // open has the all-or-nothing transactions that takeAll has not finished.
+	// guarded is the buffer in which sendGuarded puts guards in front of the checks. A guard is a peek that lets its group be
+	// taken only while the count stays under half full.
+	guarded []leaky.Check
 }
 
 // group is a range of a transaction's checks.

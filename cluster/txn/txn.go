@@ -35,11 +35,15 @@ type Txn struct {
 	Degraded bool      // Degraded is true if a failure may have made the outcomes less exact.
 	Outcomes []Outcome // Outcomes has the outcome of each check.
 
-	refused bool   // refused is true if a check has refused. A TakeAll that begins again clears it.
-	state   state  // state is the progress of a TakeAll of several groups.
-	losses  uint8  // losses is the number of races that a TakeAll has lost.
-	parts   []part // parts has the state of each check. It is empty unless the batch has a TakeAll of several groups.
-	next    int    // next is the index of the first check that takeInOrder has not sent yet.
+	refused bool  // refused is true if a check has refused. A TakeAll that begins again clears it.
+	state   state // state is the progress of a TakeAll of several groups: peeking, taking, undoing or finished.
+	// losses is how often a TakeAll has had to refund its units, because other callers were quicker. After maxLosses it is
+	// refused.
+	losses uint8
+	// parts says of each check whether it has been taken, and what a refusal will report for it. It is empty unless the batch has
+	// a TakeAll of several groups.
+	parts []part
+	next  int // next is the index of the first check that takeInOrder has not sent yet.
 }
 
 // Store decides groups of checks. It serves one call of Decide after another.
@@ -59,7 +63,9 @@ type Round struct {
 	Options
 	Action leaky.Action // Action applies to every group. [leaky.TakeAll] takes a group as a whole or not at all.
 	Cached bool         // Cached allows the store to repeat the holder's recent refusal of a group's first check, in a Take only.
-	Undoes bool         // Undoes is true if the round gives back what refused transactions have taken.
+	// Undoes is true if the round gives back what refused transactions have taken. The store counts such rounds' groups for its
+	// metrics.
+	Undoes bool
 }
 
 // Reply is the answer of a store about one group.
@@ -76,8 +82,11 @@ type Reply struct {
 
 // Options say how to run transactions.
 type Options struct {
+	// OnUnreachable says whether a check is decided locally, allowed or refused if neither its holder nor the replica answers.
 	OnUnreachable OnUnreachable
-	OnFull        shard.OnFull
+	// OnFull says whether nodes approximate, refuse or admit a new count for which they have no capacity. The executor needs it
+	// to interpret their results.
+	OnFull shard.OnFull
 	// ChargesRefuse says that the caller refuses by the outcomes of charges, so they follow these options, too. If a silent
 	// node may have applied a charge, [Local] adds it to a separate count, so that the real one never gets it twice.
 	ChargesRefuse bool

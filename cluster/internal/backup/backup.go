@@ -65,14 +65,23 @@ var mergeNoteQuery = query.New("restore.merge-note", query.Text, query.Text)
 // Service is one node's part in backups. It is safe for concurrent use: of its fields, only restoring changes once the cluster is
 // open.
 type Service struct {
-	local   membership.Local
+	// local has this node's name, its clocks and the blocked callers, and identifies the cluster in files.
+	local membership.Local
+	// members reaches the other nodes, which hold most partitions.
 	members membership.Members
-	node    Node
+	// node reads and merges the counts of this node's own partitions.
+	node Node
+	// records has the overrides, the customers' names and the history, which a backup includes.
 	records *recordsync.Store
-	limiter Limiter // limiter is never nil. It is a noLimiter until SetLimiter is called.
-	saver   *saver
+	// limiter restores what this package does not understand, such as calendars and customers' names. It is never nil, but a
+	// noLimiter until SetLimiter is called.
+	limiter Limiter
+	// saver writes the result of a restore to this node's disk when the restoring node asks for that.
+	saver *saver
 
-	restoring atomic.Bool // restoring is true while this node runs a restore, or asks the others whether it may.
+	// restoring is true while this node runs a restore, or asks the others whether it may. Only one restore may run at a time,
+	// because two could both move a count.
+	restoring atomic.Bool
 }
 
 // New returns a service that answers the queries of other members.

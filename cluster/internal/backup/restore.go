@@ -62,12 +62,19 @@ func (s *Service) Restore(ctx context.Context, from io.Reader, target backupfile
 type restoreRun struct {
 	*Service
 	file   *backupfile.Reader
-	merges bool   // merges is false if the run only checks the backup, and changes nothing.
-	note   string // note is the backup's note, once its text frame has been read.
+	merges bool // merges is false if the run only checks the backup, and changes nothing.
+	// note has the limiter's calendars and former windows from the backup, once its text frame has been read. Every member merges
+	// and saves it.
+	note string
+	// report collects what was merged or skipped, and the warnings, for the operator.
 	report backupfile.Report
 
-	apart      int // apart is the number of counters that keep their own period, as [Limiter.JoinCounters] reports them.
-	unfinished int // unfinished is the number of moves of counts that have failed. The report names only the first maxUnfinished.
+	// apart is the number of counters for which the backup and this cluster have chosen different periods, as
+	// [Limiter.JoinCounters] reports them. Their units do not add up, so the report warns of them.
+	apart int
+	// unfinished is the number of counts that could not be moved to the period of their restored customer. The report names only
+	// the first maxUnfinished.
+	unfinished int
 }
 
 // maxUnfinished is the number of failed moves that a report names, because the command reads only a limited answer.

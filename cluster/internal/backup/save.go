@@ -64,8 +64,10 @@ func (r *restoreRun) save(ctx context.Context) {
 	r.report.Incomplete = append(r.report.Incomplete, problems...)
 }
 
-// saver answers saveQuery. It runs one save at a time, which may outlast several queries.
+// saver answers saveQuery, which asks this node to write a restore to its disk. It runs one save at a time, which may outlast
+// several queries.
 type saver struct {
+	// save writes the node's state to its disk, after it has merged note, which has the backup's calendars and former windows.
 	save func(note string) error
 
 	mu   sync.Mutex // mu protects last.
@@ -74,7 +76,7 @@ type saver struct {
 
 // saving is one save of a restore to this node's disk.
 type saving struct {
-	restore string        // restore is the ID of the restore.
+	restore string        // restore is the ID of the restore. A repeated query finds its save by it, instead of starting another.
 	done    chan struct{} // done is closed when the save has ended.
 	err     error         // err is the result. It may be read only after done is closed.
 }

@@ -74,8 +74,9 @@ func withProgress(progress backupfile.Progress, wait func()) {
 // backupRun is a backup that is being written.
 type backupRun struct {
 	*Service
-	file  *backupfile.Writer
-	end   backupfile.End // end collects the contents, warnings and causes of incompleteness for the end of the file.
+	file *backupfile.Writer
+	end  backupfile.End // end collects the contents, warnings and causes of incompleteness for the end of the file.
+	// pacer inserts pauses between the frames, so that the backup leaves CPU time for decisions.
 	pacer fair.Pacer
 }
 

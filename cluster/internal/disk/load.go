@@ -26,19 +26,32 @@ import (
 // right, and add up with what was used meanwhile. Operators' blocks return in the same way. A count is lost only if
 // every node that saved it has a wrong clock. With --replicas 0, one wrong clock is enough for that.
 
-// stored is what a pass through the files has read so far, besides the words of the partitions.
+// stored is what a pass through the files has read so far, besides the words of the partitions. The files are a snapshot and the
+// change log that continues it. A delta is a change of one partition.
 type stored struct {
-	now        snapshot.Clock           // now is the moment of loading, to which all words are converted.
-	id         uint64                   // id is the ID of the snapshot, or noSnapshot if there is none.
-	words      []int                    // words has the number of words of each partition in the snapshot.
-	visit      func(delta *merge.Delta) // visit is called with each delta, in order.
-	gaps       int                      // gaps is the number of damaged places in the change log so far.
-	memberIDs  []uint32                 // memberIDs has the members at the last write. It is nil if the files have only words.
-	rosterJSON []byte                   // rosterJSON is the content of the last rosterFrame, or nil if there was none.
-	begun      snapshot.Clock           // begun is when the snapshot began. It is zero without a snapshot.
-	saved      snapshot.Clock           // saved is when the files were last written.
-	text       string                   // text is the latest text, with the blocks and the note.
-	textAt     snapshot.Clock           // textAt is when text was saved. It is zero if the files have no text.
+	now snapshot.Clock // now is the moment of loading, to which all words are converted.
+	// id is the ID of the snapshot, or noSnapshot if there is none. Only a change log that names this ID is replayed.
+	id uint64
+	// words has the number of words of each partition in the snapshot, so that each table can be sized before its words are
+	// loaded.
+	words []int
+	visit func(delta *merge.Delta) // visit is called with each delta, in order.
+	// gaps is the number of damaged places in the change log so far. After a gap, a partition may lack changes.
+	gaps int
+	// memberIDs has the hashed names of the members at the last write, which the node then awaits. It is nil if the files have
+	// only words.
+	memberIDs []uint32
+	// rosterJSON is the last saved list of the members that the node knew and awaited, with their names, or nil if there was
+	// none. Without it, the node awaits only the unnamed memberIDs.
+	rosterJSON []byte
+	// begun is when the snapshot began. It is zero without a snapshot. After a gap, frames from before that time are skipped,
+	// because they would overwrite newer words.
+	begun snapshot.Clock
+	saved snapshot.Clock // saved is when the files were last written. It shows for how long the node was down.
+	// text is the latest saved text, with the blocked callers and the limiter's note of its calendars and former windows.
+	text string
+	// textAt is when text was saved, so that each block can be shortened by the time since. It is zero if the files have no text.
+	textAt snapshot.Clock
 }
 
 // Load loads a snapshot and its change log, and ages the counts by the time that has passed since they were saved. Call it before
@@ -215,9 +228,13 @@ func (s *stored) parseText() (blocked []blocks.Entry, note string, err error) {
 // loader fills the partitions from files that have been checked.
 type loader struct {
 	*Disk
-	stored   stored
-	passed   time.Duration // passed is the time since the files were last written.
-	replayed bool          // replayed is true once a delta has been applied to a partition.
+	// stored is what the check of the files has found, such as the snapshot's ID and the size of each partition.
+	stored stored
+	// passed is the time since the files were last written. It dates the loaded copies, and the absence of this node.
+	passed time.Duration
+	// replayed is true once a delta, a saved change, has been applied to a partition. Only then does the node await the members
+	// that its files list.
+	replayed bool
 }
 
 func (l *loader) loadSnapshot(path string, trailer []merge.Delta) error {

@@ -57,10 +57,13 @@ func (d *Disk) writeSnapshot(path, note string, finishing func()) (int, error) {
 }
 
 // trailerDeltas keeps the deltas of a trailer until the words are written. It keeps them encoded: while a node is missing, copies
-// of all journals would take over 50 MB.
+// of all journals would take over 50 MB. A delta here has the history of one partition's counts, or the decisions that the node
+// made without a holder. The trailer is the part of a snapshot after its words.
 type trailerDeltas struct {
-	encoded    [][]byte
-	aloneWords int // aloneWords is the number of words in the deltas of local decisions.
+	encoded [][]byte
+	// aloneWords is the number of words in the deltas of local decisions. Save includes them in the number of words that it
+	// reports.
+	aloneWords int
 }
 
 func (t *trailerDeltas) add(delta merge.Delta) {

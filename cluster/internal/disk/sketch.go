@@ -19,9 +19,11 @@ import (
 // sketchHead is the beginning of FILE.estimates, the file with the node's sketch of approximate counts. It is followed by what
 // [shard.Sketch.Encode] writes, and by the CRC-32 of both. All integers are big-endian.
 type sketchHead struct {
-	Magic   [8]byte // The last byte of Magic is the version.
+	Magic [8]byte // Magic identifies the file's format. Its last byte is the version.
+	// HashKey is the digest of the key that hashes the counts' keys. A node with another key ignores the file.
 	HashKey uint64
-	At      snapshot.Clock
+	// At is when the file was saved. A loading node converts the sketch's instants from that moment to its own clock.
+	At snapshot.Clock
 }
 
 var sketchMagic = [8]byte([]byte("weirest1"))
@@ -30,11 +32,14 @@ var errBadSketch = errors.New("the file is damaged, or has another format")
 
 func sketchOf(path string) string { return statefiles.Beside(path).Sketch }
 
-// savedSketch is what a disk knows about FILE.estimates.
+// savedSketch is what a disk knows about FILE.estimates, the file with the node's approximate counts. The file is written only if
+// they have changed.
 type savedSketch struct {
-	mu      sync.Mutex // mu is held while writing the file. It protects the fields below, except in LoadSketch.
-	bytes   int64      // bytes is the size of the sketch in the file.
-	isStale bool       // isStale is true if the last write has failed, or the file could not be loaded.
+	mu    sync.Mutex // mu is held while writing the file. It protects the fields below, except in LoadSketch.
+	bytes int64      // bytes is the size of the sketch in the file. Another size reveals a change without new units, as after a sweep.
+	// isStale is true if the last write has failed, or the file could not be loaded. The next save then replaces the file, even
+	// without a change.
+	isStale bool
 }
 
 // SaveSketch writes the sketch if it has changed. If the sketch is empty, SaveSketch removes its file.

@@ -16,22 +16,35 @@ import (
 // A break is the loss of a member that may have held partitions, by a failure or the end of a leave. Detector.mu protects an
 // absence. Its times are on the steady clock.
 type absence struct {
-	broken   bool  // broken is true once this node has seen a break, learned of one, or resumed from its disk.
-	brokenAt int64 // brokenAt is the time of the latest break. It is valid only if broken is true.
-	ended    bool  // ended is true once a member's run has vanished from the view, and after Resume or the restore of a backup.
-	deserted bool  // deserted is true if a member has left in good order, and no other member has been active since.
+	// broken is true once this node has seen a break, learned of one, or resumed from its disk. A partition without any copy then
+	// counts as lost, not as new.
+	broken   bool
+	brokenAt int64 // brokenAt is the time of the latest break. It is valid only if broken is true. A loss of counts dates from it.
+	// ended is true once a member's run has vanished from the view, and after Resume or the restore of a backup. Until then no
+	// count can have vanished, so a loss can be dismissed once all members answer again.
+	ended bool
+	// deserted is true if a member has left in good order, and no other member has been active since. That member may have taken
+	// counts along, so answers about lost counts stay degraded.
+	deserted bool
 
-	// awaited has the IDs of members from before this node's start that it has not seen active since.
+	// awaited has the IDs of members from before this node's start that it has not seen active since. They count as missing,
+	// because their disks may have counts.
 	awaited []uint32
 	// awaitUntil is when this node stops waiting for the awaited members.
 	awaitUntil int64
-	// copiesDueUntil is the time until which the copies of a recently missing member may still arrive. Until then missesMembers is true.
+	// copiesDueUntil is the time until which the copies of a recently missing member may still arrive. Until then missesMembers
+	// is true, so holders keep logging their changes for the merge.
 	copiesDueUntil int64
-	// returnedAt is when an awaited or inactive member last became active, or 0 if none has.
+	// returnedAt is when an awaited or inactive member last became active, or 0 if none has. For mergeTime from then, its copies
+	// may still arrive, so answers about lost counts stay degraded.
 	returnedAt int64
 
-	lasting  func() time.Duration // lasting returns how long counts may last from now on. It is nil unless SetCountsLast has set it.
-	countEnd int64                // countEnd is when the counts of other nodes will have expired, according to their answers to surveys.
+	// lasting returns how long counts may last from now on. It is nil unless SetCountsLast has set it. A loss of counts is
+	// reported for that long.
+	lasting func() time.Duration
+	// countEnd is when the counts of other nodes will have expired, according to their answers to surveys. A loss is reported at
+	// least until then.
+	countEnd int64
 }
 
 // SetCountsLast sets the function that returns how long counts may last from now on. A loss of counts is forgotten after that

@@ -21,8 +21,11 @@ type changes struct {
 	to    int      // to is the length of the batch in flight, which is list[:to]. It is 0 if there is none.
 	least int      // least is a lower bound on the number of different counts in list. It saves sorting.
 
-	passed int  // passed is the number of acknowledged counts that still take space in the array in front of list.
-	isSeen bool // isSeen is true once unseen has returned the current round.
+	// passed is the number of acknowledged counts that still take space in the array in front of list. The list is copied to a
+	// smaller array once too much space is unused.
+	passed int
+	// isSeen is true once unseen has returned the current round for the disk, so that a long round is not saved again and again.
+	isSeen bool
 }
 
 // add adds a count. It removes repetitions before it grows the list, so the memory is proportional to the size of the set.

@@ -6,13 +6,18 @@ import (
 	"weir/rpc"
 )
 
-// lineageChunks is an encoded lineage on its way to another node. Each batch of a stream carries one chunk.
+// lineageChunks is an encoded lineage on its way to another node. Each batch of a stream carries one chunk. A lineage is the
+// history of a partition's counts, which a merge needs.
 type lineageChunks struct {
-	data   []byte // data is the encoded lineage. It is nil until the first chunk leaves.
-	at     int64  // at is when data was encoded, on the deciding clock.
-	offset int    // offset is the position in data of the first byte that the receiver lacks.
-	end    int    // end is the position in data at which the last chunk sent ends.
-	split  bool   // split is true if the lineage and the words that go with it take several batches.
+	data []byte // data is the encoded lineage. It is nil until the first chunk leaves.
+	// at is when data was encoded, on the deciding clock. The receiver converts the lineage's instants to its own clock by it.
+	at     int64
+	offset int // offset is the position in data of the first byte that the receiver lacks.
+	// end is the position in data at which the last chunk sent ends. It becomes the offset once that chunk is acknowledged.
+	end int
+	// split is true if the lineage and the words that go with it take several batches. New entries of the journal then wait,
+	// because restarting the transfer for each would never let it end.
+	split bool
 }
 
 func newLineageChunks(lineage *merge.Lineage, at int64) lineageChunks {

@@ -8,6 +8,7 @@ import "weir/rpc"
 type inquiry struct {
 	number uint64 // number identifies the open question, and the answer repeats it. It is 0 if no question is open.
 	pauses uint64 // pauses is this node's count of pauses when it asked. A later pause outdates the answer.
+	// backOff paces the repetitions of the question.
 	backOff
 }
 

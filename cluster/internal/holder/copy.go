@@ -15,18 +15,27 @@ const (
 	newsLifetime = 300 * time.Millisecond
 )
 
-// copyState is what a node keeps while it has a copy of another holder's partition.
+// copyState is what a node keeps while it has a copy of another holder's partition. A lineage is the history of the partition's
+// counts, and must always fit the copy's words.
 type copyState struct {
 	follows   bool   // follows is true if the copy stores the holder's updates. Otherwise the copy is left over.
 	replicaBy uint64 // replicaBy is the number of the update that made this copy the replica. It reveals an outdated revocation.
-	checkedAt int64  // checkedAt is when the copy was last written, or the holder was last asked about it, on the steady clock.
-	merging   offer  // merging offers the copy to a holder that may lack its changes. It is zero if no offer is under way.
-	restored  bool   // restored is true if the copy has counts from the disk that no holder has merged yet.
+	// checkedAt is when the copy was last written, or the holder was last asked about it, on the steady clock. The node asks some
+	// time later whether its copy is still needed.
+	checkedAt int64
+	merging   offer // merging offers the copy to a holder that may lack its changes. It is zero if no offer is under way.
+	// restored is true if the copy has counts from the disk that no holder has merged yet. The node must offer them before it
+	// stores an update or drops the copy.
+	restored bool
 
-	mergedInto uint64     // mergedInto is the lineage ID of the last holder that has merged this copy, or 0.
-	partial    bool       // partial is true while a new copy still lacks its lineage and some of its words.
-	chunks     assembly   // chunks has the part of a revised lineage that has arrived so far.
-	staged     []rpc.Word // staged has the words that belong to that lineage. They reach the table only together with it.
+	// mergedInto is the lineage ID of the last holder that has merged this copy, or 0. That holder may replace or drop the copy
+	// without another offer.
+	mergedInto uint64
+	// partial is true while a new copy still lacks its lineage and some of its words. Such a copy is not saved, and its counters
+	// are discarded before a merge.
+	partial bool
+	chunks  assembly   // chunks has the part of a revised lineage that has arrived so far.
+	staged  []rpc.Word // staged has the words that belong to that lineage. They reach the table only together with it.
 }
 
 // maintainCopy does the periodic work of a node without the lease. It takes over from a dead holder, offers its copy for a merge,

@@ -37,7 +37,8 @@ type flows struct {
 
 // flow paces the batches to one peer. flows.mu protects it, and its times are on the steady clock.
 type flow struct {
-	to     rpc.Node
+	to rpc.Node
+	// window estimates how many bytes may be under way to the peer without delaying heartbeats and calls.
 	window sendWindow
 
 	// sent and freed are the bytes sent so far, and those acknowledged or given up. The difference is under way.
@@ -47,16 +48,22 @@ type flow struct {
 	// timeout is the time after quietSince at which all bytes under way count as lost.
 	timeout time.Duration
 
-	lines      [urgent]line // lines has the partitions that wait for the window, by priority. Urgent batches never wait.
-	bulkCredit int          // bulkCredit balances the two lines by currentWeight. Bulk batches come first while it is positive.
+	// lines has the partitions that wait for the window, by priority: one line for the replica's current changes, and one for
+	// bulk batches of new copies and merges. Urgent batches never wait.
+	lines      [urgent]line
+	bulkCredit int // bulkCredit balances the two lines by currentWeight. Bulk batches come first while it is positive.
 }
 
-// share is the part of its flow's window that a batch occupies.
+// share is the part of its flow's window that a batch occupies. A flow paces the batches to one peer, and its window is how many
+// bytes may be under way.
 type share struct {
-	flow  *flow
-	end   int64 // end is flow.sent just after the batch left. The share is free once flow.freed reaches it.
-	load  int   // load is the number of bytes that were under way then, including the batch.
-	since int64 // since is flow.quietSince when the batch left.
+	flow *flow
+	end  int64 // end is flow.sent just after the batch left. The share is free once flow.freed reaches it.
+	// load is the number of bytes that were under way then, including the batch. The answer's delay shows whether the window may
+	// be that large.
+	load int
+	// since is flow.quietSince when the batch left. The time from then to the answer is how long the link needed for load.
+	since int64
 }
 
 // of returns the flow to a peer. The caller must hold mu.
@@ -84,9 +91,11 @@ func (fs *flows) keep(isMember func(rpc.Node) bool) {
 // timeoutFor returns the time after which a batch counts as lost, given the round trip without a queue.
 func timeoutFor(trip time.Duration) time.Duration { return min(max(minTimeout, 2*trip), longestWait) }
 
-// request asks for a share of a window.
+// request asks for a share of a window, which is the number of bytes that may be under way to one peer. A partition that finds
+// the window full waits in a line.
 type request struct {
 	partition uint32
+	// priority says whether the batch has current changes for the replica, is a bulk transfer, or is urgent and never waits.
 	priority  priority
 	continues bool // continues is true if the batch goes on with a transfer, and so belongs at the head of its line.
 	isTurn    bool // isTurn is true if the partition need not queue behind others, because it is being ticked.

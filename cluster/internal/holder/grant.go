@@ -12,7 +12,9 @@ const answerTimeout = 30 * time.Millisecond
 // grant is a lease that this node has given to another, which has not answered yet.
 type grant struct {
 	message rpc.Message // message is the grantLease, which is kept for repeating it.
-	madeAt  int64       // madeAt is when the grant was first sent, on the steady clock.
+	// madeAt is when the grant was first sent, on the steady clock. Calls wait for the answer only for a short time from then.
+	madeAt int64
+	// sending paces the repetitions of the grant.
 	sending backOff
 }
 

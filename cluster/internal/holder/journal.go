@@ -28,7 +28,8 @@ const (
 	shortestTurn = 10 * entryTurn
 )
 
-// turns spaces out the journal copies of all partitions of a node. Each copy takes a turn whose length grows with its size.
+// turns spaces out the journal copies of all partitions of a node. Each copy takes a turn whose length grows with its size. A
+// journal logs the recent changes of a partition's counters, and sending it to the replica is expensive.
 type turns struct {
 	mu  sync.Mutex
 	end int64 // end is when the last turn ends, on the steady clock. mu protects it.
@@ -42,15 +43,18 @@ func (t *turns) take(now int64, length time.Duration) int64 {
 	return t.end
 }
 
-// journaling is what the holder keeps about the journal. Its times are on the steady clock.
+// journaling is what the holder keeps about the journal, which logs the changes of counters for a later merge. Sending the
+// journal to the replica and the disk is expensive, so these fields pace it. Its times are on the steady clock.
 type journaling struct {
 	// unreplicated is true if the journal has entries that the replica and the disk lack.
 	unreplicated bool
 	// dueAt is the earliest time for replicating the journal again, unless that is urgent. 0 means as soon as possible.
 	dueAt int64
-	// turnEnd is the end of the turn that the last copy of the journal took, unless that was urgent. The next copy waits for it.
+	// turnEnd is the end of the turn that the last copy of the journal took among all partitions of the node, unless that copy
+	// was urgent. The next copy waits for it.
 	turnEnd int64
-	// missedAt is when the journal was last opened or kept open, usually because a member was missing.
+	// missedAt is when the journal was last opened or kept open, usually because a member was missing. The journal closes no
+	// sooner than foldAfter later.
 	missedAt int64
 }
 

@@ -67,18 +67,26 @@ const (
 	evidenceFor = time.Second // evidenceFor is how long a series of late answers, or of timeouts, counts after its last one.
 )
 
-// lateness is the evidence for the state of a peer. Answers that arrive together count as one, because one stall has
-// held them all up.
+// lateness is the evidence for the state of a peer: quick, late if it keeps answering heartbeats late, or slow if waiting for it
+// costs more than a takeover. Answers that arrive together count as one, because one stall has held them all up.
 type lateness struct {
-	since   int64 // since is when the current series of late answers began. It is 0 after a quick answer, and while this node is selfLate.
-	answers int   // answers is the number of late answers in that series since this node last stalled.
-	last    int64 // last is when the latest late answer arrived, or 0 if there is none.
-	trip    int64 // trip is the round trip of that answer, in nanoseconds.
+	// since is when the current series of late answers began, because only a lasting series makes the peer late or slow. It is 0
+	// after a quick answer, and while this node is selfLate, which means that most peers are late.
+	since int64
+	// answers is the number of late answers in that series since this node last stalled. It takes minAnswers to make the peer
+	// late.
+	answers int
+	last    int64 // last is when the latest late answer arrived, or 0 if there is none. It shows which answers arrive together.
+	trip    int64 // trip is the round trip of that answer, in nanoseconds. The status and the log report it.
 
 	lateUntil int64 // lateUntil is when the peer becomes quick again.
-	improved  bool  // improved is true if an answer has been quick since lateUntil was last extended.
+	// improved is true if an answer has been quick since lateUntil was last extended. A single late answer then no longer extends
+	// lateUntil.
+	improved bool
 
-	timeouts      int   // timeouts is the length of the current series of timeouts, each within evidenceFor of the one before.
+	// timeouts is the length of the current series of timeouts, each within evidenceFor of the one before. It takes minTimeouts
+	// to make a late peer slow.
+	timeouts      int
 	timeoutsUntil int64 // timeoutsUntil is when that series stops counting.
 }
 

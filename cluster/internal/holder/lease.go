@@ -10,7 +10,8 @@ import (
 // retryAfter is how long the first attempt of a [backOff] waits for its answer. It is also the time between two offers of the lease.
 const retryAfter = 100 * time.Millisecond
 
-// lease is what the holder keeps: its replica, and other copies of the partition.
+// lease is what the holder keeps: its replica, and other copies of the partition. It also tracks the handover of the partition to
+// its owner, the node that the view assigns it to.
 type lease struct {
 	// replica is the stream to the replica. Without a replica it has no receiver, but still counts the admitted units.
 	replica stream
@@ -18,13 +19,17 @@ type lease struct {
 	next stream
 	// obsolete has the nodes whose copies are no longer needed. Each value paces the requests to drop the copy.
 	obsolete map[rpc.Node]backOff
-	// askedAt is when the lease was last offered to the owner or refused by it, or 0. The answer to any offer counts.
+	// askedAt is when the lease was last offered to the owner or refused by it, or 0. The answer to any offer counts. The next
+	// offer waits for retryAfter.
 	askedAt int64
-	// wanted is true once the owner has said that it wants the lease.
+	// wanted is true once the owner has said that it wants the lease. The holder grants the lease only then.
 	wanted bool
-	// journalsSent is how often the handover has waited for the journal, at most maxJournalsSent.
+	// journalsSent is how often the handover has waited until the replica had the journal of recent changes. It is at most
+	// maxJournalsSent, or a busy partition would never move.
 	journalsSent int
-	uncopied     uncopied
+	// uncopied has the slots that were taken since words last went to a copy or the disk. No failure can bring such a slot back,
+	// so its release need not wait for the replica.
+	uncopied uncopied
 	// arrivals has the copies that other nodes are offering for a merge.
 	arrivals []*arrival
 }

@@ -18,9 +18,12 @@ import (
 
 // offer is a stream that sends a copy, or the local table, to the holder for a merge.
 type offer struct {
+	// stream has the receiver, and numbers and repeats the messages.
 	stream
-	head     merge.Version // head is the version of the offered copy. It is zero if the offer sends plain words.
-	accepted bool          // accepted allows chunks to leave. It is true once the holder wants the copy, and at once for a local table.
+	// head is the version of the offered copy, by which the holder sees whether it has the copy's changes already. It is zero if
+	// the copy has no version, so that the offer sends plain words.
+	head     merge.Version
+	accepted bool // accepted allows chunks to leave. It is true once the holder wants the copy, and at once for a local table.
 }
 
 // next returns the next message of the offer, with at most that many bytes. seal returns the sealed lineage of the table from.
@@ -144,14 +147,18 @@ func (p *Partition) onMergeReceived(from rpc.Node, m *rpc.Message) {
 // markAll marks every count of the table for sending.
 func (p *Partition) markAll(s *stream) { s.dirty.addAll(p.table, p.clock()) }
 
-// arrival is an offer as the holder sees it.
+// arrival is an offer as the holder sees it: another node's copy that arrives in chunks, to be merged.
 type arrival struct {
-	from    rpc.Node
-	lineage uint64   // lineage is the ID of the offered copy's lineage.
-	chunks  assembly // chunks has the part of the sealed lineage that has arrived so far.
+	from rpc.Node
+	// lineage is the ID of the offered copy's lineage, the history of its counts. It distinguishes the offers of one node.
+	lineage uint64
+	chunks  assembly // chunks has the part of the encoded copy, a sealed lineage, that has arrived so far.
 	number  uint64   // number is the number of the sender's latest message. The answer repeats it.
-	heardAt int64    // heardAt is when that message arrived, on the steady clock.
-	merged  bool     // merged is true if the holder has the copy, but has not confirmed that to the sender yet.
+	// heardAt is when that message arrived, on the steady clock. The holder forgets the offer of a node that has fallen silent.
+	heardAt int64
+	// merged is true if the holder has the copy, but has not confirmed that to the sender yet. It waits until its replica has the
+	// result, because the sender may then lose its copy.
+	merged bool
 }
 
 // arrivalTimeout is how long a holder keeps the chunks of a node that has fallen silent.

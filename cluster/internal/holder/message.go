@@ -81,6 +81,7 @@ type Outgoing struct {
 
 // Out collects what a step asks its caller to do, and counts what happened.
 type Out struct {
+	// Messages has the messages that the caller must send.
 	Messages   []Outgoing
 	Ready      []Ready    // Ready has the calls that have waited, each with its route.
 	Copied     int        // Copied is the number of counts that new copies have acknowledged.

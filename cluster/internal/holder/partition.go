@@ -16,6 +16,7 @@ import (
 
 // claim says that a node holds a partition in an epoch. When two claims conflict, the worse one steps down.
 type claim struct {
+	// epoch is the generation of the partition's lease, which rises with each new holder. The higher epoch wins a conflict.
 	epoch uint64
 	node  rpc.Node
 }
@@ -31,14 +32,20 @@ func (a claim) beats(b claim) bool {
 	return a.node.Boot > b.node.Boot
 }
 
-// Partition is one node's part in one partition. It is not safe for concurrent use, except that
-// Decides, NeedsFormer, NeedsPace, NeedsZone, Lost, Table and Apply may run at the same time as each other, as under a
-// read lock. [Partition.Apply] names the actions and checks that need more. No method waits for I/O or a peer.
+// Partition is one node's part in one partition. It is not safe for concurrent use, except that Decides, NeedsFormer, NeedsPace,
+// NeedsZone, Lost, Table and Apply may run at the same time as each other, as under a read lock. [Partition.Apply] names the
+// actions and checks that need more. No method waits for I/O or a peer.
+//
+// The holder is the node that has the partition's lease and decides. The owner is the node that should hold it, and the replica
+// has the copy that may take over. A survey asks all nodes for the holder.
 //
 // There are two clocks. A parameter called now is a reading of the steady clock, which is never set, and measures timeouts. A
 // parameter called at is a reading of the deciding clock, to which the instants in words refer.
 type Partition struct {
 	// Every decision reads the first fields, so they are close together in memory.
+	//
+	// role says what this node does for the partition: it holds it, is granting or recovering it, is the replica, has another
+	// copy, or has nothing.
 	role role
 	// retired is true once this node is about to stop, and decides nothing more.
 	retired bool
@@ -56,39 +63,59 @@ type Partition struct {
 	// lostAt is when the partition was opened without its counts, on the deciding clock. Answers are degraded for one window
 	// from then on, see Lost. It is 0 if they need not be.
 	lostAt int64
-	peers  *Peers
-	table  *shard.Table
+	// peers has what all partitions of the node share: the view, the failure detector and the pacing of batches.
+	peers *Peers
+	// table has the partition's counts, as the holder or as a copy.
+	table *shard.Table
 	// lineage says from which holders the counts in table come, so that a merge counts no unit twice.
 	lineage merge.Lineage
 
+	// id is the number of the partition.
 	id    uint32
 	clock func() int64 // clock reads the deciding clock.
-	room  *shard.Room
+	// room is the capacity for counts that all partitions of the node share.
+	room *shard.Room
 
-	holder    rpc.Node // holder is the last known holder, or zero if none is known. While this node is granting, it is the new holder.
-	epoch     uint64   // epoch is the highest epoch of the lease that this node knows. It never falls.
-	learnedAt int64    // learnedAt is when this node last learned which node is the holder, on the steady clock.
-	received  uint64   // received is the highest message number accepted from the holder. It restarts at 0 with each new holder.
-	number    uint64   // number is the last message number that this node has used. It never decreases.
+	holder rpc.Node // holder is the last known holder, or zero if none is known. While this node is granting, it is the new holder.
+	// epoch is the highest generation of the lease that this node knows, which reveals outdated holders. It never falls.
+	epoch uint64
+	// learnedAt is when this node last learned which node is the holder, on the steady clock. An owner whose news is older than
+	// newsLifetime searches again.
+	learnedAt int64
+	// received is the highest message number accepted from the holder. It restarts at 0 with each new holder. It reveals late and
+	// duplicate messages.
+	received uint64
+	number   uint64 // number is the last message number that this node has used. It never decreases.
 
-	lease    lease     // lease is in use while this node is the holder, or is granting or recovering.
-	grant    grant     // grant is in use only while this node is granting.
-	recovery recovery  // recovery is in use only while this node is recovering.
-	copy     copyState // copy is in use only while this node has a copy or is the replica.
+	// lease has the streams to the replica and to other copies. It is in use while this node is the holder, or is granting or
+	// recovering.
+	lease lease
+	// grant is the unanswered message that passes the lease to the owner. It is in use only while this node is granting.
+	grant grant
+	// recovery tracks the copies that this node collects after the loss of holder and replica. It is in use only while this node
+	// is recovering.
+	recovery recovery
+	// copy tracks how this node's copy follows the holder, or is offered to it. It is in use only while this node has a copy or
+	// is the replica.
+	copy copyState
 
 	// canTakeOverSince is when this node last entered a role that may take over, on the steady clock. The failure of a call that was
 	// sent before then does not show that the holder is dead now.
 	canTakeOverSince int64
-	// takeover is this node's last takeover of the partition, or zero.
+	// takeover is this node's last takeover of the partition, or zero. It keeps the failed holder from getting the partition back
+	// at once.
 	takeover takeover
 	// accepted has the epoch and sender of the last grant that this node accepted, so that it recognizes a repetition.
 	accepted claim
 
+	// inquiry is the open question whether this node still is the holder or the replica, as after a pause.
 	inquiry inquiry
-	survey  survey
+	// survey is the search for the holder that is under way, or else has the time at which the last one ended.
+	survey survey
 	// searching paces the surveys that the owner starts without a call. A new situation resets it.
 	searching backOff
-	// suggested is a node that can probably decide, according to a survey. It is zero if no survey has found one.
+	// suggested is a node that can probably decide, according to a survey. It is zero if no survey has found one. Calls go there
+	// if neither the holder nor the owner is worth asking.
 	suggested rpc.Node
 	// suggestedAt is when the survey found that node, on the steady clock. The suggestion counts for newsLifetime.
 	suggestedAt int64
@@ -97,38 +124,45 @@ type Partition struct {
 	leaseQuery uint64
 	// leaseQuerying paces the repetitions of that question.
 	leaseQuerying backOff
-	// unheldSince is when this node found that no node decides the partition, on the steady clock. It is 0 if one does, or
-	// if this node is neither the owner nor the holder.
+	// unheldSince is when this node found that no node decides the partition, on the steady clock. It is 0 if one does, or if
+	// this node is neither the owner nor the holder. The status reports it, and it bounds the owner's wait for joining members.
 	unheldSince int64
 
 	// usedOnce has, by fingerprint, the counters that began while the node was filling up and have counted only one request. A
 	// flood leaves such counters, see Disposable. Concurrent decisions hold changing to add an entry.
 	usedOnce map[uint64]usedOnce
 
+	// unsaved has what the disk lacks of the partition, for the next write of the change log.
 	unsaved unsaved
-	// noting serializes the decisions that the journal may need. A decision locks it before changing.
-	noting     sync.Mutex
+	// noting serializes the decisions that the journal may need, because each reads its count before and after. A decision locks
+	// it before changing.
+	noting sync.Mutex
+	// journaling paces the sending of the journal, which logs the changes of counters so that a merge can put them in order.
 	journaling journaling
 	// lineages is the number of lineages that this node has begun for the partition. It goes into the ID of the next one.
 	lineages uint64
 	// stableSince is when the situation, the lineage or the place of a copy last changed, on the steady clock. The holder folds
-	// the lineage only foldAfter later. If it keeps a change log, it drops obsolete copies only KeepCleared later.
+	// the lineage, which frees its record of earlier holders, only foldAfter later. If it keeps a change log, it drops obsolete
+	// copies only KeepCleared later.
 	stableSince int64
 
 	// local has the counts that this node decided while it could reach no holder. It is nil if there are none.
 	local *shard.Table
 	// localBase has the words that local has copied from table. Only the difference is this node's own.
 	localBase map[uint64]leaky.Word
-	// localLineage has the version and the journal of local.
+	// localLineage has the version and the journal of local. With them, the holder merges these decisions only once.
 	localLineage merge.Lineage
 	// localStream offers local to the holder. It is zero until the offer begins.
 	localStream offer
-	// localAfter holds that offer back until the holder has read all calls sent before this time, on the steady clock.
+	// localAfter holds that offer back until the holder has read all calls sent before this time, on the steady clock. A take
+	// that also waits at the holder would otherwise count twice.
 	localAfter int64
 
-	situation Situation // situation is the Situation at the last call of maintain, without its pauses.
-	waiting   []*Call   // waiting has the calls that wait for a route, at most maxWaiting.
-	reroute   bool      // reroute makes endStep route the waiting calls again, because they may have somewhere to go now.
+	// situation has the view and the reachable members as of the last call of maintain. It is the Situation without its pauses. A
+	// difference to the present one makes the partition tick, and restarts its timeouts.
+	situation Situation
+	waiting   []*Call // waiting has the calls that wait for a route, at most maxWaiting.
+	reroute   bool    // reroute makes endStep route the waiting calls again, because they may have somewhere to go now.
 
 	now     int64 // now is the time of the present step, on the steady clock.
 	out     Out   // out collects the output of the present step.

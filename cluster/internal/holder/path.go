@@ -9,16 +9,24 @@ import (
 // Path is the way of one call from the node that received it to the holder: first to the owner, then to the node that the owner
 // names, and after a failure to one more node. So a call is sent at most three times, or four times with LastResort.
 type Path struct {
-	To     rpc.Node // To is the node to ask now.
-	Hop    uint8    // Hop is 0 if the path begins at the owner, which may name the holder. It becomes 1 for nodes that pass the call on.
+	To rpc.Node // To is the node to ask now.
+	// Hop is 0 if the path begins at the owner, which may name the holder. It becomes 1 for nodes that must pass the call on
+	// themselves.
+	Hop    uint8
 	Failed rpc.Node // Failed is the node that failed this call, knew no holder or was skipped. It is zero if there is none.
 
-	owner      rpc.Node
-	replica    rpc.Node
-	redirector rpc.Node // redirector is the node that named the holder, or zero if none has.
-	failedOver bool     // failedOver is true once the call has moved on after a failure, or has skipped the owner.
+	// owner is the node to which the view assigns the partition, and replica is the node to try after a failure.
+	owner   rpc.Node
+	replica rpc.Node
+	// redirector is the node that named the holder, or zero if none has. If that holder fails, the call returns to this node
+	// instead of the replica.
+	redirector rpc.Node
+	// failedOver is true once the call has moved on after a failure, or has skipped the owner. After that, only the skipped owner
+	// and LastResort remain to be tried.
+	failedOver bool
 	skipped    rpc.Node // skipped is the owner if the path began without it, until it is tried after all. Otherwise it is zero.
-	lastResort bool     // lastResort is true once LastResort has moved the call on, which it does only once.
+	// lastResort is true once LastResort has moved the call on because no node knew the holder, which it does only once.
+	lastResort bool
 }
 
 // Path returns the way of a call to the partition. The path begins at the replica if the owner's circuit is open, or if this node

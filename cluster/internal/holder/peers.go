@@ -30,6 +30,7 @@ const (
 // Member is one run of a member, from a start of its process to the end, with its state.
 type Member struct {
 	rpc.Node
+	// State says whether the member is joining, active, leaving or failed, according to gossip.
 	State State
 }
 
@@ -41,9 +42,10 @@ type Placement struct {
 	Others   []Member   // Others has all members except this node.
 	Owners   []rpc.Node // Owners has the owner of each partition. An entry is zero if no member is active.
 	Replicas []rpc.Node // Replicas has the replica of each partition, or zero if it has none. With zones, that need not be the next owner.
-	Leaving  bool       // Leaving is true if this node is leaving the cluster.
+	Leaving  bool       // Leaving is true if this node is leaving the cluster. It then takes no new copy, and no longer acts as an owner.
 
-	SameZone []rpc.Node // SameZone has the other members in this node's availability zone.
+	// SameZone has the other members in this node's availability zone. A holder avoids them when it must choose a replica itself.
+	SameZone []rpc.Node
 }
 
 // assigned returns the nodes that the view assigns the partition to.
@@ -82,10 +84,14 @@ func (p *Placement) preferOtherZones(nodes []rpc.Node) []rpc.Node {
 // Peers is what all partitions of a node share: the view, the failure detector, and the rate at
 // which the node builds copies. It is safe for concurrent use.
 type Peers struct {
+	// Detector has the view, and finds out by heartbeats which members have failed or are slow.
 	Detector
-	flows    flows
-	copying  copyThrottle // copying limits how many words a second this node sends to build copies.
-	journals turns        // journals makes the partitions take turns at sending their journals.
+	// flows paces the batches of all partitions to each peer, so that they do not fill the link and delay heartbeats and calls.
+	flows   flows
+	copying copyThrottle // copying limits how many words a second this node sends to build copies.
+	// journals makes the partitions take turns at sending their journals, the logs of recent changes, which would otherwise take
+	// several cores while a member is missing.
+	journals turns
 }
 
 // NewPeers returns the Peers of a node that knows no other node yet. Each partition gets 0 or 1

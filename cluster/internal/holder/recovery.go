@@ -12,9 +12,11 @@ const recoveryTimeout = time.Second
 // recovery is what a node keeps while it collects the remaining copies of a partition whose
 // holder and replica are lost.
 type recovery struct {
-	awaited   map[rpc.Node]bool // awaited has the nodes that have not sent their whole copy yet.
-	startedAt int64             // startedAt is when the recovery began, on the steady clock.
-	asking    backOff           // asking paces the requests for the copies.
+	awaited map[rpc.Node]bool // awaited has the nodes that have not sent their whole copy yet.
+	// startedAt is when the recovery began, on the steady clock. After recoveryTimeout, the partition opens without the missing
+	// copies.
+	startedAt int64
+	asking    backOff // asking paces the requests for the copies.
 }
 
 // recoverFrom begins a recovery in the given epoch, and asks all nodes that have reported a copy to send it.

@@ -24,13 +24,19 @@ const (
 	overloaded                 // overloaded means that calls wait long at the sender, so longer time limits apply to it.
 )
 
-// rest is the detector's state of rest. Detector.mu protects it.
+// rest is the detector's state of rest, in which a cluster without requests leaves out most heartbeats. Detector.mu protects it.
 type rest struct {
-	activeAt       int64    // activeAt is when this node last had a reason not to rest, on the steady clock.
-	active         bool     // active is true if this node has had such a reason since the last beat.
-	announced      activity // announced is the activity that this node's last heartbeats announced.
-	announcedAt    int64    // announcedAt is when those heartbeats were sent.
-	announcedSince int64    // announcedSince is when the heartbeats began to announce that activity.
+	// activeAt is when this node last had a reason not to rest, such as a request or a late answer, on the steady clock. The node
+	// may rest restAfter later.
+	activeAt int64
+	active   bool // active is true if this node has had such a reason since the last beat. The next beat then moves activeAt.
+	// announced is the activity that this node's last heartbeats announced: working, idle, resting or overloaded. The node leaves
+	// out heartbeats only after it has announced that it rests.
+	announced   activity
+	announcedAt int64 // announcedAt is when those heartbeats were sent. A resting node sends the next ones restBeat later.
+	// announcedSince is when the heartbeats began to announce that activity. A peer that has answered no heartbeat since may not
+	// know of an overload yet.
+	announcedSince int64
 }
 
 // TickIdle is Tick for a node that has had no request since the last beat. It reports whether it has left the

@@ -18,6 +18,7 @@ const (
 
 // Route says where a call goes next.
 type Route struct {
+	// Action says whether this node decides the call, forwards it, lets it wait, or fails it.
 	Action   Action
 	To       rpc.Node // To is the next node if the action is Forward.
 	Degraded bool     // Degraded is true if the result may lack units that a failed holder has admitted.
@@ -38,8 +39,12 @@ type Call struct {
 	Failed rpc.Node // Failed is the node that failed to answer the call, or zero if none has.
 	Tag    any      // Tag belongs to the user of this package, which finds its own state by it when the call has waited.
 
-	tried  bool  // tried is true if this node has itself asked Failed in vain.
-	sentAt int64 // sentAt is when this node asked Failed, on the steady clock. It is 0 if this node could not connect.
+	// tried is true if this node has itself asked Failed in vain. That is stronger evidence of a failure than the caller's
+	// report.
+	tried bool
+	// sentAt is when this node asked Failed, on the steady clock. It is 0 if this node could not connect. A call from before this
+	// node could take over does not prove that the holder is dead.
+	sentAt int64
 	until  int64 // until is when the call stops waiting, on the steady clock.
 	waited bool  // waited is true once the call has waited. It may wait again only after NoteFailure.
 }

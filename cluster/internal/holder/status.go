@@ -16,7 +16,9 @@ type Status struct {
 	Admitted     int64         // Admitted is the number of admitted units that the replica may not know of.
 	LostAt       int64         // LostAt is when this holder's partition was opened without its counts, on the deciding clock, or 0.
 	LostUntil    int64         // LostUntil is when the lost counts will have expired. It is at most LostAt if the loss is dismissed.
-	Inherited    int           // Inherited is the number of words that the lineage keeps besides those of the table.
+	// Inherited is the number of words that the lineage keeps besides those of the table, as a record of what earlier holders had
+	// counted. A metric reports their memory.
+	Inherited int
 }
 
 // Status returns the present status.

@@ -31,12 +31,17 @@ type stream struct {
 	inFlight uint64        // inFlight is the number of the unacknowledged batch, or 0 if there is none.
 	sentAt   int64         // sentAt is when the latest batch was sent.
 	timeout  time.Duration // timeout is how long after sentAt an unacknowledged batch is overdue.
-	begun    bool          // begun is true once the receiver has acknowledged a batch, or if it had the copy from the start.
+	// begun is true once the receiver has acknowledged a batch, or if it had the copy from the start. Until then, the holder
+	// repeats the batch that starts a new copy.
+	begun bool
 
-	share   share // share is the place of the batch in flight in the peer's window.
-	due     bool  // due is true while the changes of a beat have not all left. The rest does not wait for the next beat.
-	dueAt   int64 // dueAt is when the stream last became due.
-	turnEnd int64 // turnEnd is the time until which the batches of a stale stream go to the head of the line.
+	// share is the part of the peer's send window that the batch in flight occupies. The batch is not repeated before it is free.
+	share share
+	due   bool  // due is true while the changes of a beat have not all left. The rest does not wait for the next beat.
+	dueAt int64 // dueAt is when the stream last became due. Later changes gather for a beat from then.
+	// turnEnd is the time until which the batches of a stale stream go ahead of other partitions that wait for the send window,
+	// because half a copy is of no use.
+	turnEnd int64
 
 	makesReplica bool    // makesReplica is true if the batch in flight makes its receiver the replica.
 	completing   bool    // completing is true once such a batch has been sent, so the receiver may be the replica already.
@@ -44,21 +49,30 @@ type stream struct {
 	revoked      bool    // revoked is true once the receiver has confirmed the revocation.
 	revoking     backOff // revoking paces the repetitions of the revocation.
 
-	changedAt    int64  // changedAt is when the oldest unacknowledged change was made, or 0 if there is none.
-	admitted     int64  // admitted is the number of units in unacknowledged changes.
-	carried      int64  // carried is the part of admitted that the present round of dirty covers.
-	roundAt      int64  // roundAt is when that round began.
-	carriesAll   bool   // carriesAll is true if the latest batch has all that the receiver lacked when it left.
-	acknowledged uint64 // acknowledged is the number of the last acknowledged batch with carriesAll.
+	// changedAt is when the oldest unacknowledged change was made, or 0 if there is none. The status reports its age as the
+	// replica's lag.
+	changedAt int64
+	admitted  int64 // admitted is the number of units in unacknowledged changes. A crash would let callers spend them again.
+	// carried is the part of admitted that the present round of dirty covers. A round has the counts that had changed when it
+	// began. Once it is acknowledged, admitted falls by carried.
+	carried    int64
+	roundAt    int64 // roundAt is when that round began. It becomes changedAt when the round ends with later changes left.
+	carriesAll bool  // carriesAll is true if the latest batch has all that the receiver lacked when it left.
+	// acknowledged is the number of the last acknowledged batch with carriesAll. Refunds from before that batch need not wait for
+	// the replica any longer.
+	acknowledged uint64
 
 	// timed is the number of a batch whose answer shows how long the receiver takes, even if the batch is repeated meanwhile.
 	timed uint64
 	// timedAt is when that batch was sent.
 	timedAt int64
-	// trip is the latest measured round trip, at most half of longestWait.
+	// trip is the latest measured round trip, at most half of longestWait. The holder leaves a few round trips between two
+	// transfers of its journal.
 	trip time.Duration
 
-	stale  bool          // stale is true if the receiver is a copy that lacks the present lineage.
+	// stale is true if the receiver is a copy that lacks the present lineage, the history of the counts. The batches then carry
+	// it.
+	stale  bool
 	chunks lineageChunks // chunks is the lineage on its way to the receiver.
 }
 

@@ -23,15 +23,18 @@ const (
 type survey struct {
 	// number identifies the survey, and the answers repeat it. It is 0 if no survey is under way.
 	number uint64
-	// pauses is this node's count of pauses when the survey began.
+	// pauses is this node's count of pauses when the survey began. The answers confirm a replica's role only until a further
+	// pause.
 	pauses uint64
-	// known is the claim of the known holder when the survey began.
+	// known is the claim of the known holder when the survey began. If a better one has turned up since, this node does not open
+	// the partition.
 	known claim
-	// startedAt is when the survey began, on the steady clock.
+	// startedAt is when the survey began, on the steady clock. It bounds how long the survey waits for slow nodes.
 	startedAt int64
-	// reviewedAt is when this node last looked at the answers.
+	// reviewedAt is when this node last looked at the answers. The next review is due a RelayTimeout later.
 	reviewedAt int64
-	// endedAt is when the last survey ended. It is 0 before the first one, and while one is under way.
+	// endedAt is when the last survey ended. It is 0 before the first one, and while one is under way. The next survey waits for
+	// surveyPause.
 	endedAt int64
 	// asking paces the repetitions of the question.
 	asking backOff
@@ -39,19 +42,20 @@ type survey struct {
 	awaited map[rpc.Node]bool
 	// found has the answers of the other nodes.
 	found map[rpc.Node]finding
-	// noRoute is true if an answer has named a holder that this node cannot send to yet.
+	// noRoute is true if an answer has named a holder that this node cannot send to yet. The survey is then incomplete, so this
+	// node must not open the partition.
 	noRoute bool
 	// mayOpen is true if this node was responsible for opening the partition when the survey began, and has not given way to a
-	// rival in onAskStatus since.
+	// rival in onAskStatus since. Opening makes a node the holder of a partition that has none, which only one node may do.
 	mayOpen bool
 }
 
-// finding is the answer of one node to a survey.
+// finding is the answer of one node to a survey, which searches for the holder of a partition.
 type finding struct {
-	role     role     // role is that of the answering node.
-	epoch    uint64   // epoch is the highest epoch that the answering node knows.
+	role     role     // role says whether the answering node holds the partition, is its replica, or has another copy or none.
+	epoch    uint64   // epoch is the highest generation of the partition's lease that the answering node knows.
 	holder   rpc.Node // holder is the holder that the answering node knows, or zero.
-	replaced bool     // replaced is true if that holder has started again since.
+	replaced bool     // replaced is true if that holder has started again since. It is then dead, so the survey does not ask it.
 }
 
 // search lets the owner look for the holder while no call needs it. It backs off, and asks only the last known holder if that
@@ -239,13 +243,18 @@ func (p *Partition) onStatusReply(from rpc.Node, m *rpc.Message) {
 	}
 }
 
-// findings sums up the answers to a survey.
+// findings sums up the answers to a survey, which searches for the holder of a partition. A claim is a node with the epoch of its
+// lease, and the highest epoch is the best.
 type findings struct {
-	holder  claim // holder is the best claim among the nodes with a lease, or zero.
-	replica claim // replica has the node and epoch of the best replica, or is zero.
-	latest  claim // latest is the best claim that any node knows. Its node is zero if that has restarted, or only the epoch is known.
-	copies  bool  // copies is true if some node has a copy that must not take over.
-	granted bool  // granted is true if a node is granting the lease to this one.
+	holder claim // holder is the best claim among the nodes with a lease, or zero.
+	// replica has the node and epoch of the best replica, or is zero. That node is asked to take over if there is no holder.
+	replica claim
+	// latest is the best claim that any node knows. Its node is zero if that has restarted, or only the epoch is known. A
+	// partition opens in the next epoch.
+	latest claim
+	// copies is true if some node has a copy that must not take over. Such copies are collected before the partition opens.
+	copies  bool
+	granted bool // granted is true if a node is granting the lease to this one. This node then just waits for the grant.
 }
 
 // sumUp summarizes the answers. epoch is the highest epoch that this node knows itself.

@@ -17,10 +17,13 @@ import (
 // While there is a replica, takes and charges mark nothing here, which would cost each of them a cache miss. Their counts are
 // marked when they leave the replica's stream, or when Unsaved finds them there.
 type unsaved struct {
-	marks           // marks has the fingerprints of the words that the disk lacks.
-	revised   bool  // revised is true if the disk lacks the present lineage.
-	replaces  bool  // replaces is true if the whole partition must replace the disk's copy.
-	clearedAt int64 // clearedAt is when this node deleted the copy that the disk has, on the deciding clock, or 0.
+	marks // marks has the fingerprints of the words that the disk lacks.
+	// revised is true if the disk lacks the present lineage, the history of the counts, so that the next write includes it.
+	revised  bool
+	replaces bool // replaces is true if the whole partition must replace the disk's copy.
+	// clearedAt is when this node deleted the copy that the disk has, on the deciding clock, or 0. The disk keeps that copy for
+	// KeepCleared more, until other nodes have saved theirs.
+	clearedAt int64
 }
 
 // KeepCleared is how long an obsolete copy stays in memory, and then how long it stays on the disk. By then, the nodes with the

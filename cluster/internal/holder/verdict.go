@@ -23,7 +23,9 @@ import (
 // Silence needs less evidence: a peer is silent after 150 ms without a frame. That becomes 300 ms if this node suspects
 // itself, or either node is overloaded.
 type verdict struct {
-	peer          peerState
+	// peer says whether the peer is quick, late or slow, by its answers to heartbeats.
+	peer peerState
+	// self says whether this node is well, stalled or late, and so whether a delay may be its own.
 	self          selfState
 	silent        bool // silent is true if no frame has arrived from the peer for too long, on any connection.
 	peerComplains bool // peerComplains is true if the peer finds this node slow.

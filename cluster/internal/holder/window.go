@@ -32,21 +32,29 @@ type sendWindow struct {
 	// periodEnd is when the current period ends, on the steady clock. Periods also end without answers, and the window then
 	// shrinks, because the link may have changed.
 	periodEnd int64
-	// madeLate is true if the last answer was late by more than the base explains.
+	// madeLate is true if the last answer was late by more than the base explains. The replica's changes then get no larger
+	// window than bulk batches.
 	madeLate bool
-	// answeredAt is when the last answer arrived.
+	// answeredAt is when the last answer arrived. It shows whether the window is in use.
 	answeredAt int64
 
-	least  time.Duration // least is the shortest round trip ever measured.
-	base   time.Duration // base is the round trip without batches of this window.
-	baseAt int64         // baseAt is when an answer last confirmed base. It is 0 before the first answer.
-	queue  time.Duration // queue is what this window added to the last round trip, or 0 if that is unknown.
+	least time.Duration // least is the shortest round trip ever measured. An answer that is nearly as quick confirms base.
+	base  time.Duration // base is the round trip without batches of this window.
+	// baseAt is when an answer last confirmed base. It is 0 before the first answer. Once that is too long ago, base is measured
+	// again.
+	baseAt int64
+	// queue is what this window added to the last round trip, or 0 if that is unknown. The windows to other peers subtract it
+	// when they measure their base, because they may share the link.
+	queue time.Duration
 }
 
-// period holds the results from the answers of a few round trips.
+// period holds the results from the answers of a few round trips. They determine the send window, which is how many bytes may be
+// under way to a peer.
 type period struct {
-	best    int // best is the largest window, in bytes, that an answer of the period has suggested.
-	carried int // carried is how many bytes the link carries before an answer is late, at the average rate of the period.
+	best int // best is the largest window, in bytes, that an answer of the period has suggested.
+	// carried is how many bytes the link carries before an answer is late, at the average rate of the period. It caps the window
+	// to a near peer, whose link may let a burst pass faster.
+	carried int
 }
 
 // size returns the window in bytes. It is twice as large for the replica's changes as for bulk batches, because a crash loses the
@@ -97,14 +105,17 @@ func (w *sendWindow) advance(now int64) {
 	w.periodEnd = now + w.periodLength()
 }
 
-// sample is what one answer shows.
+// sample is what one answer to a batch shows about the link. The send window, which limits the bytes under way, learns from it.
 type sample struct {
 	trip time.Duration // trip is the round trip of the batch.
 	load int           // load is the number of bytes that were under way when the batch left, including its own.
 	took time.Duration // took is how long the link needed for load, counted from the flow's quietSince when the batch left.
 
-	freed       int           // freed is the number of bytes that no earlier answer has acknowledged.
-	othersQueue time.Duration // othersQueue is the part of trip that the node's other windows may have caused.
+	// freed is the number of bytes that no earlier answer has acknowledged. The link's average rate is computed from it.
+	freed int
+	// othersQueue is the part of trip that the node's other windows may have caused. It does not count towards the round trip
+	// without a queue.
+	othersQueue time.Duration
 }
 
 // measure learns from an answer. It scales the answer's load to the size that would have kept the queue within the allowed delay,

@@ -36,7 +36,8 @@ func Confirm(m Members, exchange func(*RetryingPeer) error) (unconfirmed []strin
 // RetryingPeer is a member whose answers [Confirm] needs. Unlike a Peer, it repeats queries, and follows the member to a new
 // connection.
 type RetryingPeer struct {
-	Peer    Peer // Peer is the latest connection to the member.
+	Peer Peer // Peer is the latest connection to the member.
+	// members supplies the member's present connection before each attempt, and shows when the member has failed or left.
 	members Members
 }
 

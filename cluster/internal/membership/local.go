@@ -15,7 +15,9 @@ type Local struct {
 	Self   rpc.Node
 	Origin snapshot.Origin // Origin identifies the cluster in files.
 	Clock  func() int64    // Clock reads the deciding clock, which words refer to.
-	Wall   func() time.Time
+	// Wall reads the wall clock, by which files are dated and records expire.
+	Wall func() time.Time
+	// Blocks has the callers that operators have blocked, which snapshots and backups include.
 	Blocks *blocks.Set
 	Closed <-chan struct{} // Closed is closed when the cluster closes.
 }

@@ -6,12 +6,15 @@ import (
 	"weir/leaky"
 )
 
-// counterLog is a journal's log of the changes of one counter. Its times are on the deciding clock.
+// counterLog is a journal's log of the changes of one counter. Its times are on the deciding clock. A merge replays the logs of
+// two copies in the order of time, so that refunds and resets apply to the right units.
 type counterLog struct {
+	// counter identifies the counter's words in the table.
 	counter
 	// entries has the changes in the order of their times. Only the first can be a reset.
 	entries []entry
-	// cells has the units that the table had at the instant at. catchUp finds missed changes by comparing with them.
+	// cells has the units that the table had at the instant at, for each part of the counter's window. catchUp finds missed
+	// changes by comparing with them.
 	cells []cell
 	// at is the time of the latest entry, fork or merge. No new entry is earlier. It is 0 until the log has seen the table.
 	at int64
@@ -21,18 +24,26 @@ type counterLog struct {
 
 // cell is the number of units in one tally of a counter. A counter with a single tally has only the cell 0.
 type cell struct {
+	// number says which part of a rolling window the cell counts. The cell's fingerprint follows from it.
 	number int
 	units  int64
 }
 
-// entry is a change of a cell by one lineage.
+// entry is a change of a counter by one lineage, which is a series of changes with one writer at a time. A merge replays the
+// entries of both copies in the order of their times.
 type entry struct {
+	// Version names the lineage, and the number of this change in it. It shows whether another copy has the change already.
 	Version
-	at      int64 // at is when the change happened, on the deciding clock.
-	units   int64 // units is the number of units that were asked for.
-	applied int64 // applied is by how many units the lineage's share has really changed. It is negative for a fall.
-	cell    int
-	kind    entryKind
+	at int64 // at is when the change happened, on the deciding clock.
+	// units is the number of units that were asked for. A replay applies these, because a refund may find more units then.
+	units int64
+	// applied is by how many units the lineage's share has really changed. It is negative for a fall. A replay subtracts it
+	// first, so that the change does not count twice.
+	applied int64
+	// cell is the number of the part of a rolling window that has changed. It is 0 for other counters.
+	cell int
+	// kind says what has happened, such as a take, a refund or a reset, and so how a replay applies the entry.
+	kind entryKind
 }
 
 type entryKind uint8

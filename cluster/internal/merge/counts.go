@@ -4,7 +4,9 @@ import (
 	"weir/leaky"
 )
 
-// count is one lineage's share of a tally, or a sum of shares. Its units are negative if more was refunded than spent.
+// count is one lineage's share of a tally, or a sum of shares. Its units are negative if more was refunded than spent. A tally is
+// a word with a number of units, and a lineage is a series of changes with one writer at a time. expiry is the instant from which
+// the units no longer count.
 type count struct{ units, expiry int64 }
 
 // signed encodes a share as a word: a tally, the negative of a tally, or 0.

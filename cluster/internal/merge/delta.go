@@ -3,11 +3,16 @@ package merge
 // Delta is a change of one partition as files store it: what the disk lacked, or the whole partition.
 type Delta struct {
 	Partition uint32
-	Replaces  bool    // Replaces is true if Words is the whole table.
-	Revises   bool    // Revises is true if Lineage is complete. Otherwise Lineage has only the number of its head.
-	Alone     bool    // Alone is true if Lineage is the result of [Alone]. The delta is then not about the table.
-	Lineage   Lineage // Lineage may be the zero Lineage, which stands for an unknown one.
-	Words     []Word  // Words has the changed words. The word 0 stands for an emptied count.
+	Replaces  bool // Replaces is true if Words is the whole table.
+	// Revises is true if Lineage is complete, and replaces the stored one. Otherwise Lineage has only the number of its head.
+	Revises bool
+	// Alone is true if Lineage is the result of [Alone]: the decisions that the node made while it reached no holder. The delta
+	// is then not about the table.
+	Alone bool
+	// Lineage is the history of the partition's counts, which a later merge needs. It may be the zero Lineage, which stands for
+	// an unknown one.
+	Lineage Lineage
+	Words   []Word // Words has the changed words. The word 0 stands for an emptied count.
 }
 
 // A delta is encoded like a lineage:

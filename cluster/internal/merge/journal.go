@@ -30,7 +30,9 @@ import (
 // A journal may lack any change. [counterLog.catchUp] then finds the difference to the table, and gives it the time that favors
 // the customer.
 type Journal struct {
-	Since   int64    // Since is when the head's lineage began, on the deciding clock. It is 0 if that is unknown.
+	// Since is when the present writer's lineage began, on the deciding clock. It is 0 if that is unknown. A merge gives this
+	// time to the lineage's takes of counters that have no log.
+	Since   int64
 	Until   int64    // Until is when the journal closes at the latest. It is 0 if the journal is closed.
 	Members []uint32 // Members has the IDs of the nodes for whose return the journal stays open.
 
@@ -130,14 +132,21 @@ func (l *Lineage) CloseJournal() {
 	}
 }
 
-// CounterState is the state of a counter just before an action. [Before] returns it.
+// CounterState is the state of a counter just before an action. [Before] returns it. The journal compares it with the table
+// afterwards, to log what the action has changed. A cell counts one part of a rolling window, and other counters have only the
+// cell 0.
 type CounterState struct {
+	// counter identifies the counter's words in the table.
 	counter
 	present int                 // present is the number of the cell that a take would change.
 	units   [maxLiveCells]int64 // units has the units of each cell, by the cell's age. Index 0 is the present cell.
-	lapsed  bool                // lapsed is true if the table still has the count of a span that has ended.
-	until   int64               // until is when units that are taken now will have returned, on the deciding clock.
-	lasting bool                // lasting is true if the window is an hour or more. maxLogs then applies to its corrections.
+	// lapsed is true if the table still has the count of a fixed window that has ended. The journal enters that end as a reset.
+	lapsed bool
+	// until is when units that are taken now will have returned, on the deciding clock. The counter's log is kept until then.
+	until int64
+	// lasting is true if the window is an hour or more. A nearly full journal then still logs the counter's refunds and resets,
+	// up to maxLogs.
+	lasting bool
 }
 
 // Before reads the state of the check's count, which must be a counter. Apply the action next, and then pass the state to

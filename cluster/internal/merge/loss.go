@@ -7,12 +7,14 @@ import (
 
 // Loss says that a partition was opened without its counts. The zero Loss says that nothing is missing.
 type Loss struct {
-	At    int64 // At is when the partition was opened, on the deciding clock like the other times.
-	Since int64 // Since is when the nodes with the counts went missing.
+	At int64 // At is when the partition was opened, on the deciding clock like the other times.
+	// Since is when the nodes with the counts went missing. Only a copy that was current at about that time, or later, ends the
+	// loss.
+	Since int64
 	Until int64 // Until is when the last of the lost counts will have expired. It is no later than At if the loss is dismissed.
 
-	// Resets has the version of each reset since the loss, by fingerprint. Counts that drain need it, because the journal has
-	// only counters.
+	// Resets has the version of each reset since the loss, by fingerprint, so that the reset also applies to the lost units if
+	// they return. Counts that drain need it, because the journal has only counters.
 	Resets map[uint64]Version
 }
 

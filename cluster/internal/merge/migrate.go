@@ -5,16 +5,20 @@ import "slices"
 // Before the journal existed, lineages kept corrections in two tables. This file reads them. The files of release 0.4 have only
 // these tables. Up to 0.21, files and messages have them beside the journal.
 
-// erasure is a reset in an old table, with the units that it has erased.
+// erasure is a reset as old releases have stored it, with the units that it has erased.
 type erasure struct {
+	// Version is the change that has made the reset. It shows whether another copy has seen the reset.
 	Version
 	units int64
 }
 
-// oldTables has both tables, by fingerprint.
+// oldTables has the two tables in which old releases kept refunds and resets, by fingerprint. Decoding converts them, so that a
+// merge does not undo these corrections.
 type oldTables struct {
-	presumed map[uint64]int64   // presumed has the units that refunds could not remove from a lost partition.
-	erasures map[uint64]erasure // erasures has the resets.
+	// presumed has the units that refunds could not remove from a lost partition. They become refunds in the journal, which apply
+	// if the lost counts return.
+	presumed map[uint64]int64
+	erasures map[uint64]erasure // erasures has the resets. The lineage keeps those that its journal lacks.
 }
 
 // adoptOldTables adds to a decoded lineage the corrections of the old tables that its journal lacks.

@@ -11,16 +11,23 @@ import (
 // been back for 30 seconds. If a partition is taken over more than 32 times while a node is missing, the higher count
 // may stay instead of the sum.
 
-// side is one of the two copies in a merge.
+// side is one of the two copies in a merge. A lineage is a series of changes with one writer at a time, and its share is what it
+// has added to the counts.
 type side struct {
-	parts   []Part
-	numbers map[uint64]uint64 // numbers has the number of the version that the parts have of each lineage, by the lineage's ID.
-	horizon uint32            // horizon is the latest Horizon of the parts.
+	// parts has the shares of the copy's lineages, the oldest first.
+	parts []Part
+	// numbers has the number of the version that the parts have of each lineage, by the lineage's ID. It shows which side has the
+	// newer share.
+	numbers map[uint64]uint64
+	// horizon is the latest Horizon of the parts: they may include unlisted lineages that had begun by that Unix time.
+	horizon uint32
 
 	// Only sideOf sets the fields below, for a merge.
-	lineage   *Lineage              // lineage is the sealed lineage of the copy.
-	counts    counts                // counts has the counters of the copy's table, which are the sums of the parts.
-	sinceFork counts                // sinceFork is the head's share if all of it is later than Journal.Since, and otherwise nil.
+	lineage *Lineage // lineage is the sealed lineage of the copy.
+	counts  counts   // counts has the counters of the copy's table, which are the sums of the parts.
+	// sinceFork is the share of the copy's last lineage if all of it is later than Journal.Since, and otherwise nil. Takes
+	// without an entry in the journal get that time, up to these units.
+	sinceFork counts
 	instants  map[uint64]leaky.Word // instants has the words of the copy's table that are not counters.
 	resets    map[uint64]Version    // resets has this side's resets that have yet to apply to the counts of the other side.
 }
@@ -81,10 +88,13 @@ func (s side) mayInclude(own, other Part) bool {
 	})
 }
 
-// group has the parts of both sides that overlap, and so must be compared instead of added.
+// group has the parts of both sides that overlap, and so must be compared instead of added. A part is what some earlier or
+// present writers of a partition have added to its counts.
 type group struct {
+	// ours has the parts of the merging node's copy, and theirs the parts of the copy that it merges in.
 	ours, theirs []Part
-	hasHead      bool // hasHead is true if ours includes the share of our head.
+	// hasHead is true if ours includes the share of our head, the present writer. Theirs can never simply replace that share.
+	hasHead bool
 }
 
 // groups divides the parts of both sides into groups. Parts in different groups have no change in common.

@@ -29,43 +29,64 @@ var (
 
 const _ = uint(rpc.MaxQuery - records.MaxMessage - rpc.MaxName - 2) // This compiles only if a query can carry any message.
 
-// Store is this node's copy of the replicated records. It is safe for concurrent use.
+// Store is this node's copy of the replicated records: the overrides, the customers' names and the history. It is safe for
+// concurrent use.
+//
+// A node pushes its writes to its peers, and pulls the records that it has missed. Decisions must not wait for a write, so they
+// only queue their changes, which are called notes.
 type Store struct {
-	local   membership.Local
+	// local has this node's name and wall clock, and signals when the cluster closes.
+	local membership.Local
+	// members reaches the peers for pushes and pulls.
 	members membership.Members
 	// expectsOthers reports whether a node without peers should have some. Its disk alone then makes no write durable.
 	expectsOthers func() bool
 
-	set   *records.Set
-	file  *recordfile.File // file is nil without a disk. It does not change once the cluster is open.
+	// set has the records, in memory.
+	set *records.Set
+	// file saves the set, so that it survives a restart. It is nil without a disk, and does not change once the cluster is open.
+	file  *recordfile.File
 	stats Stats
 
-	// caughtUp is true once Await has succeeded. It never becomes false again.
+	// caughtUp is true once Await has fetched the other members' records. It never becomes false again. A joining peer then needs
+	// only this node's answer.
 	caughtUp atomic.Bool
-	// awaiting is the number of running calls of Await. While it is not 0, repair does not pull.
+	// awaiting is the number of running calls of Await. While it is not 0, repair makes no periodic pulls, which would compete
+	// with them.
 	awaiting atomic.Int32
 	// differing is the last peer whose pull has shown other records than this node has. repair pulls from it, and resets it to nil.
 	differing atomic.Pointer[membership.Peer]
 
+	// unshared has the notes that no peer has confirmed, so that this node can hand them over before it leaves.
 	unshared unshared
 
-	applying sync.Mutex // applying is held while notes are neither in the queue nor in the set. It is taken before mu.
+	// applying is held while notes are neither in the queue nor in the set, so that a concurrent flush waits for them. It is
+	// taken before mu.
+	applying sync.Mutex
 
-	mu        sync.Mutex               // mu protects notes, noteBytes, keepsFile and turns.
-	notes     []records.Record         // notes is the queue of changes that are not in the set yet. Only urgent ones may exceed maxNotes.
-	noteBytes int                      // noteBytes is the size of the keys and values in notes.
-	noted     chan struct{}            // noted receives when notes is no longer empty.
-	keepsFile map[membership.Peer]bool // keepsFile says whether each current peer keeps its records in a file, according to that peer.
+	mu        sync.Mutex       // mu protects notes, noteBytes, keepsFile and turns.
+	notes     []records.Record // notes is the queue of changes that are not in the set yet. Only urgent ones may exceed maxNotes.
+	noteBytes int              // noteBytes is the size of the keys and values in notes. It bounds the memory of the queue.
+	noted     chan struct{}    // noted receives when notes is no longer empty.
+	// keepsFile says whether each current peer keeps its records in a file, according to that peer. If no member does, the node
+	// reports that a stop would lose the overrides.
+	keepsFile map[membership.Peer]bool
 
-	// turns has a channel for each living peer, which is full while notes are pushed to that peer. The map is replaced, never changed.
+	// turns has a channel for each living peer, which is full while notes are pushed to that peer. The map is replaced, never
+	// changed. So each peer gets one batch at a time.
 	turns map[membership.Peer]chan struct{}
 }
 
 // Stats counts what happens to records on one node.
 type Stats struct {
-	Durable, OneDisk, InMemory atomic.Uint64 // Durable, OneDisk and InMemory count the calls of Write, by their storage.
-	Pulled                     atomic.Uint64 // Pulled counts the records that no push had brought.
-	DroppedNotes               atomic.Uint64 // DroppedNotes counts the notes dropped because the queue or the table was full.
+	// Durable, OneDisk and InMemory count the calls of Write, by how safe the write was: on the disks of two nodes or of the only
+	// node, on one disk, or only in memory.
+	Durable, OneDisk, InMemory atomic.Uint64
+	// Pulled counts the records that this node had to fetch, because no push of their writer had brought them.
+	Pulled atomic.Uint64
+	// DroppedNotes counts the notes dropped because the queue or the table was full. A note is a change of a record that a
+	// decision has queued, so as not to wait for a write.
+	DroppedNotes atomic.Uint64
 }
 
 // New returns an empty store that answers the queries of other members. expectsOthers reports whether a node without

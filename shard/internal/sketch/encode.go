@@ -12,14 +12,21 @@ import (
 // The encoded grids follow each other up to the end of the data. Each is its header, and then its words. All integers are
 // big-endian. A supplement with the credits may come before them (supplement.go).
 type gridHeader struct {
-	Group  Group
-	Bits   uint8
-	Limit  uint32
-	Step   int64
-	Until  int64
+	// Group identifies the keys that share the grid.
+	Group Group
+	// Bits is the number of bits of the highest count that a cell holds. The width of the cells follows from it.
+	Bits uint8
+	// Limit is the lowest limit under which the grid has counted. The sketch measures its errors against it.
+	Limit uint32
+	// Step is the time between the ends of two consecutive grids, in nanoseconds. A purge recognizes long-lived grids by it.
+	Step int64
+	// Until is the instant at which all units of the grid return, on the writer's clock.
+	Until int64
+	// Needed is the instant from which no unit needs to count any more, so that a sweep may free the grid.
 	Needed int64
-	Salt   uint64
-	Words  int64
+	// Salt is the random part of the grid's hashes, without which no key would find its cells again.
+	Salt  uint64
+	Words int64
 }
 
 const (

@@ -7,7 +7,8 @@ type Errors struct {
 	Inflated float64
 	// Exhausted is the fraction of unused keys that seem to have spent their whole limit.
 	Exhausted float64
-	// ForgottenRefunds is the number of displaced credits whose units still count.
+	// ForgottenRefunds is the number of refunds that the sketch has forgotten because its table of credits was full, and whose
+	// units therefore still count.
 	ForgottenRefunds int64
 }
 

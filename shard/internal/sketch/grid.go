@@ -21,43 +21,52 @@ const (
 
 // grid is one count-min sketch. It counts the units of a group that return at one instant, under limits with the same number of
 // bits.
+//
+// A cell is a counter that several keys share. A key's count has parts, each with three cells, and spills into the next part when
+// one is full. A refund must lower no cell, so it is stored as a credit: units that only this key subtracts.
 type grid struct {
+	// group identifies the keys that count in this grid. The sketch files the grid under it.
 	group Group
-	// bits is the number of bits of the highest count that fits into one part.
+	// bits is the number of bits of the highest count that fits into one part. Keys whose limits need fewer bits ignore the grid.
 	bits uint8
 	// width is the number of bits that a cell takes: bits, rounded up to a power of two.
 	width uint8
 	// step is the time between the ends of two consecutive grids, in nanoseconds. until was a multiple of it when the grid was
-	// opened.
+	// opened. [Sketch.Forget] recognizes the grids of long windows by their step.
 	step int64
 	// until is the instant at which all units of the grid return, on the clock of the callers.
 	until int64
 	// salt is a random part of each hash, so that an attacker cannot choose keys that share the cells of another key.
 	salt uint64
 
-	// limit is the lowest limit under which the grid has counted.
+	// limit is the lowest limit under which the grid has counted. The sketch judges by it whether the grid is too full, and how
+	// often it errs.
 	limit atomic.Uint32
 	// neededUntil is the instant at which the life of the last unit ends, so that a sweep may free the grid. It is before until.
 	neededUntil atomic.Int64
-	// changed says that the grid has counted or given back units since the last call of [Sketch.TakeChanged].
+	// changed says that the grid has counted or given back units since the last call of [Sketch.TakeChanged]. A sketch without
+	// changes need not be saved again.
 	changed atomic.Bool
 	// words holds the cells, side by side.
 	words []atomic.Uint64
 
 	// credits has the units that keys have given back. All grids of a sketch share it.
 	credits *creditTable
-	// displacedCredits is the number of this grid's credits that others have displaced.
+	// displacedCredits is the number of this grid's credits that newer ones have pushed out of the full credit table.
+	// [Sketch.Errors] reports them as forgotten refunds.
 	displacedCredits atomic.Uint64
 
 	// hasSpilled says that some count has exceeded its first part. Until then, reads skip the further parts, which could only add
 	// false units.
 	hasSpilled atomic.Bool
-	// isLegacy says that the grid comes from a file without a supplement, whose writer has clipped each count to one part.
+	// isLegacy says that the grid comes from a file without credits, whose writer has clipped each count to one part. Such a grid
+	// counts as saturated, so that new units go to another one.
 	isLegacy bool
 
 	// isSmall says that a larger grid follows once this one is saturated (growth.go).
 	isSmall bool
-	// usedCells is the number of cells above 0, and sumOfCells is their sum. Both stay 0 unless the grid is small.
+	// usedCells is the number of cells above 0, and sumOfCells is their sum. Both stay 0 unless the grid is small. They show when
+	// a small grid is saturated.
 	usedCells, sumOfCells atomic.Uint64
 }
 

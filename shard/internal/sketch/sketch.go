@@ -32,7 +32,8 @@ const (
 type Group struct {
 	// Family is any number by which the caller keeps keys apart.
 	Family uint8
-	// Octave is the number of bits of the window. Similar windows share a group, so that the number of groups has a bound.
+	// Octave is the number of bits of the window in nanoseconds. Similar windows share a group, so that the number of groups has
+	// a bound.
 	Octave uint8
 }
 
@@ -43,10 +44,12 @@ func GroupOf(family uint8, window time.Duration) Group {
 
 // Class is what a sketch needs to know about the rule of a key.
 type Class struct {
+	// Group selects the grids in which the key counts.
 	Group
-	// bits is the number of bits of the highest count that matters.
+	// bits is the number of bits of the highest count that matters. It determines the size of the counters in the key's grids.
 	bits uint8
-	// lacksRefunds says that the keys never get a refund, so that a count need not exceed its first part.
+	// lacksRefunds says that the keys never get a refund. Units beyond the highest count that matters then need not be stored,
+	// which leaves more counters to other keys.
 	lacksRefunds bool
 	// limit is the count at which keys are refused. No count depends on it, only the growth and the errors of the sketch.
 	limit uint32
@@ -69,12 +72,13 @@ func (c Class) WithoutRefunds() Class {
 type Sketch struct {
 	// words is about the most memory that all grids take together, in 64-bit words.
 	words int64
-	// creditWords is the same bound for the credits.
+	// creditWords is the same bound for the credits, which are the units that refunds and resets have given back to single keys.
 	creditWords int64
 
 	// mu serializes the changes of groups. Readers take no lock.
 	mu sync.Mutex
-	// groups has all grids. It is nil while there is none.
+	// groups has all grids, which are the arrays of counters, by the group of keys that shares them. It is nil while there is
+	// none.
 	groups atomic.Pointer[groups]
 }
 

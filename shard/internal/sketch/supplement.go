@@ -18,10 +18,14 @@ import (
 // supplementGroup distinguishes the supplement from the grids. No caller uses its family.
 var supplementGroup = Group{Family: 0xfe}
 
-// gridNote is the supplement's data about one grid, which Salt identifies.
+// gridNote is what a file says about one grid besides the grid's own header. Refunds need it.
 type gridNote struct {
-	Salt             uint64
-	Layout           uint64
+	// Salt is the grid's random salt, by which a reader matches the note to its grid.
+	Salt uint64
+	// Layout says how to read the grid's counts: legacyLayout if its writer has clipped them to their first part, spilledLayout
+	// if some go on in further parts, and otherwise plainLayout.
+	Layout uint64
+	// DisplacedCredits is the number of the grid's refunds that the full credit table has forgotten, for [Sketch.Errors].
 	DisplacedCredits uint64
 }
 
@@ -45,11 +49,12 @@ func noteOf(g *grid) gridNote {
 	return n
 }
 
-// supplement is the decoded supplement of a file.
+// supplement is the decoded part of a file that refunds need. It has the credits, which are the units that keys have given back.
 type supplement struct {
-	// notes has the note of each grid, by the grid's salt.
+	// notes says for each grid, by the grid's salt, how its counts are laid out and how many credits it has lost.
 	notes map[uint64]gridNote
-	// places has two words for each place of the credit table: a tag and a value.
+	// places has two words for each place of the credit table: a tag, which identifies the key and the grid, and a value with the
+	// units. Decode refills the table from them, so that refunds survive a restart.
 	places []atomic.Uint64
 }
 

@@ -32,7 +32,8 @@ func (g *grid) id() gridID { return gridID(g.salt >> unitBits) }
 type credit struct {
 	// tag identifies the key and the grid exactly. [grid.tag] computes it.
 	tag uint64
-	// value has the units in its lowest unitBits, and the grid's ID above them.
+	// value has the units in its lowest unitBits, and the grid's ID above them. The ID shows when the grid has been dropped, so
+	// that the place can be reused.
 	value uint64
 }
 
