@@ -55,8 +55,6 @@ type noticeCounter struct {
 }
 
 // watch is one threshold of one check, with the states of its notice.
-//
-// A notice reports that a count has reached the threshold. Its states are stored as counters, so that it is sent only once.
 type watch struct {
 	step    int // step is the check's index in the plan's Periods.
 	percent int // percent is the threshold, as a percentage of the limit.

@@ -40,8 +40,8 @@ type keying struct {
 	byCallerAlone bool   // byCallerAlone is true if the caller is the only part of the key, so that the caller's hash can be reused.
 	anonymousOnly bool   // anonymousOnly is true if the key has the part anonymous, so that accounts skip the bucket.
 
-	// namesNoCaller is true if the key has only params and the route, so that several callers spend one count. By default, refused
-	// requests then spend nothing in it, unless the bucket has block_for or is in shadow mode.
+	// namesNoCaller is true if the key has only params and the route, so that several callers spend one count. By default,
+	// refused requests then usually spend nothing in it, see [Bucket.isSpared].
 	namesNoCaller bool
 }
 

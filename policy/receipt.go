@@ -21,8 +21,7 @@ import (
 // maxReceipt is the greatest length of a receipt, in bytes.
 const maxReceipt = 1024
 
-// A spending is what a take has spent in one count. A receipt carries it to the refund, so that an edit of the cost or the limit in
-// between changes nothing.
+// A spending is what a take has spent in one count. A receipt carries it to the refund.
 type spending struct {
 	bucket *Bucket // bucket is nil in a spending that was read from a receipt.
 	// count is a hash that identifies the count, see [Keys.countID]. A refund applies only if its request leads to the same one.

@@ -37,8 +37,8 @@ type Findings struct {
 	// It begins with "bearer tokens of applications" if an account has a counter for each of those.
 	// A name such as shop/* stands for all limits of a namespace for which this node has no valid file.
 	Unexamined []string
-	// Unconfirmed has the living members whose overrides and lists of customers have not arrived in time, so that Limits may be
-	// incomplete or outdated.
+	// Unconfirmed has the living members whose records (overrides, and the names of reported customers) have not arrived in time,
+	// so that Limits may be incomplete or outdated.
 	Unconfirmed []string
 	// HasRuleCounts means that the customer has a count in the rule of an operation. Limits has it only if it refuses.
 	HasRuleCounts bool
@@ -205,7 +205,8 @@ func (r *examiner) fullest(counts iter.Seq[*engine.Count]) (limits []Standing, o
 // ranked is a count with what decides its place in [Findings].Limits.
 type ranked struct {
 	engine.Count
-	// weight is the spent fraction of the limit, plus the seconds for which the count refuses. The heaviest count is shown first.
+	// weight is the spent fraction of the limit. For a count that refuses, it is at least 1, plus the seconds of the wait. The
+	// heaviest count is shown first.
 	weight float64
 	number int // number is the count's position in the stream, which orders counts of equal weight.
 }

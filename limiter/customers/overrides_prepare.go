@@ -52,7 +52,8 @@ func (sv *Service) prepareOverrides(ctx context.Context, author history.Origin, 
 type preparation struct {
 	index *override.Index // index has the stored overrides.
 	now   time.Time       // now is the time that changed overrides get, and at which ended ones are recognized.
-	// inertParts returns the parts of an override that the policy cannot apply. A new or changed one must have none.
+	// inertParts returns the parts of an override that the policy cannot apply. An override must have none if it is new, or if
+	// its effect changes.
 	inertParts func(*Override) []*policy.FieldError
 	// validateSubject returns an error for a value that no request can have, such as an API key instead of its hash.
 	validateSubject func(Subject) *policy.FieldError

@@ -224,8 +224,9 @@ func (l *refusalLog) accountOf(caller uint64) string {
 	return ""
 }
 
-// refusedCustomer has what an entry of the log says about its customer in clear text, for a search by a part of a name. account is
-// empty unless the node shows accounts. params has the params of the bucket's key as a URL's query, such as org=acme.
+// refusedCustomer has what an entry of the log says about its customer in clear text, so that operators can search for a part of
+// it. account is empty unless the node shows accounts. params has the params of the bucket's key as a URL's query, such as
+// org=acme.
 type refusedCustomer struct{ account, params string }
 
 // customers returns what the entries say about customers in clear text.

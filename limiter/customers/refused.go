@@ -24,8 +24,9 @@ type Refused struct {
 	Route     string
 	// Unlisted is a route that the policy does not list, with * in place of possible IDs and secrets. It replaces Route unless it
 	// is empty.
-	Unlisted   []byte
-	Credential string // Credential is the kind of the account's credential, such as session. It is empty without an account.
+	Unlisted []byte
+	// Credential is the kind of the account's credential, such as session. It is empty without an account, and for operations.
+	Credential string
 	// From has the account and the address of the caller. It is empty, but not nil, for checks and descriptors.
 	From   *policy.Caller
 	Caller uint64 // Caller is the hash of From, which covers account, credential and application. The log computes it if it is 0.

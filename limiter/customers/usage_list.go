@@ -45,8 +45,10 @@ type UsageList struct {
 	// ended has the records of expired overrides that previous periods may have had, so that At shows the plan of that time. It is
 	// nil for a list of running periods.
 	ended map[Subject][]records.Record
-	read  time.Time  // read is when the reading of the counts began, by the engine's Now. At shows the plan as of that instant.
-	rows  []usageRow // rows has the counts in a compact form, which At expands.
+	// read is when the reading of the counts began, by the engine's Now. For a running period, At shows the plan as of that
+	// instant.
+	read time.Time
+	rows []usageRow // rows has the counts in a compact form, which At expands.
 	// parts has the sorted names of the parts of the keys, such as account and org, which are the columns of a table.
 	parts []string
 }

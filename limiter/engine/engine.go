@@ -42,10 +42,6 @@ type Config struct {
 }
 
 // Engine has the policy in force on one node, and runs its transactions. It is safe for concurrent use.
-//
-// Counts are stored under hashes. So a bucket with report also keeps a name for each customer and period: a replicated record with
-// the readable key, from which lists of usage are made. A gap is a record that says that such a list lacks a customer or some
-// units.
 type Engine struct {
 	Config
 
@@ -83,16 +79,16 @@ type Engine struct {
 	// lack customers. It maps the key of each record about that to the time.Time at which it expires.
 	lateReports sync.Map
 
-	// replacements has the edits that have made a running quota start again from 0, which nodes report as a fault. It maps the key
-	// of each record about such an edit to its replacement.
+	// replacements maps the key of each record about a replaced quota to its replacement. Such an edit makes a running quota
+	// start again from 0, so nodes report a fault until it is changed back or dismissed.
 	replacements sync.Map
 	// lostRecords has the reports of nodes that have started without their overrides and names, which are a fault unless a peer
 	// still has those.
 	lostRecords lostRecords
-	// gapRecords measures the records that lie among the names but are none, such as gaps, so that the capacity for names can be
+	// gapRecords measures the gaps and similar records, which share the table of names, so that the capacity for names can be
 	// computed without them.
 	gapRecords gapRecords
-	// misdirected has the mistakes of recent calls that named no valid namespace, which the node shows as a fault.
+	// misdirected has the mistakes of the recent calls that have reached no namespace, which the node shows as a fault.
 	misdirected misdirected
 
 	executors sync.Pool // executors has idle values of *txn.Executor, which run transactions and are reused with their buffers.

@@ -17,8 +17,7 @@ const (
 	maxMistakes    = 3
 )
 
-// misdirected has the mistakes of the recent calls that have reached no namespace. No bucket counts such calls, so the node shows
-// them as a fault.
+// misdirected has the mistakes of the recent calls that have reached no namespace, which the node shows as a fault.
 type misdirected struct {
 	mu sync.Mutex // mu protects the fields below.
 	// until maps the text of each mistake, such as "without a namespace", to when the node forgets it. It has at most maxMistakes

@@ -46,8 +46,7 @@ type periodID struct {
 
 func periodIDOf(n names.Name) periodID { return periodID{n.Fingerprint(), n.Label()} }
 
-// churn is the recent history of one name, which is the replicated record of one customer's period, with its last plan. A name
-// churns if requests bring different plans all the time. Its writes are then postponed, so that not every request causes one.
+// churn is the recent history of one name, with its postponed write.
 type churn struct {
 	changes   int       // changes counts the changes since the last pause of churnPause. The name churns from churnChanges on.
 	changedAt time.Time // changedAt is the time of the last change, by the engine's wall clock.

@@ -21,11 +21,11 @@ const markerLasts = time.Minute
 // removalPart is how many names a node removes at a time.
 const removalPart = 1 << 14
 
-// sweeps says when a node sweeps by itself. A sweep removes the stored names of reported customers without any usage, to free
-// capacity for new customers.
+// sweeps says when a node sweeps by itself. A sweep removes the stored names of the reported customers that have neither usage
+// nor an override, to free capacity for new customers.
 type sweeps struct {
-	// wanted is true if a new customer has come since the last sweep, or if a failure or a doubt about counts of 0 has hindered
-	// one. No sweep starts without it.
+	// wanted is true if a new customer has come since the last sweep, or if a sweep was hindered by a failure, or because counts
+	// may wrongly read 0. No sweep starts without it.
 	wanted atomic.Bool
 	// notBefore is the earliest start of the next sweep, by time.Now, so that sweeps that find little take little of the node's
 	// time. Only TidyNames uses it, so it has no lock.

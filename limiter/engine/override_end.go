@@ -12,8 +12,10 @@ import (
 
 // LimitSource has what determines the limit of a check, so that the limit can be computed for any instant.
 type LimitSource struct {
-	Bucket   *policy.Bucket
-	Claim    policy.Claim       // Claim is the plan or the limit that the request itself states for Bucket.
+	Bucket *policy.Bucket
+	// Claim is the plan or the limit that the request states for Bucket, or that the customer's name remembers from the last
+	// take.
+	Claim    policy.Claim
 	Subjects []override.Subject // Subjects has the account and the params in the count's key, whose overrides can change the limit.
 }
 

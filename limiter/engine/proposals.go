@@ -19,8 +19,7 @@ import (
 // an answer that equals its question.
 var proposeQuery = query.New("names.propose", query.Text, query.Text)
 
-// Proposal is a name for a new period. Two nodes can get a customer's first requests at once, with different billing days. So each
-// sends a proposal to the owner of the count's partition, and the first one wins.
+// Proposal is a name for a customer's new period, which a node sends to the owner of the count's partition. The first one wins.
 type Proposal struct {
 	// Name identifies the customer's count, and has the start and the end of the period. The owner's choice replaces it.
 	Name names.Name

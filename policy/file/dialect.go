@@ -25,7 +25,7 @@ type translator struct {
 	// entry is the column of the latest token that follows no anchor in its line, so that a key's column is that of its anchor. It
 	// becomes parent if the token is a key, and is -1 after a line break.
 	entry int
-	// last is the first byte of the previous token, or 0 if that was a scalar. It shows whether a key or a value comes next.
+	// last is the first byte of the previous token, or 0 if that was a scalar. After a key, it is the colon.
 	last byte
 	open []bracket // open has the brackets that are not closed yet, the innermost last.
 }

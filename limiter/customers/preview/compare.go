@@ -40,8 +40,9 @@ type comparison struct {
 	seen     bool // seen is true if weir has found a count of the customer, or could not read one.
 	refused  bool // refused is true if some limit refuses in the next world.
 	unknown  bool // unknown is true if some limit can refuse in the next world, and its count is unknown.
-	// bansRest is true if the change bans a single customer in a bucket whose key has further parts, so that one stand-in
-	// represents its counters there. lockedOut does not include that stand-in, but the result then shows at least one customer.
+	// bansRest is true if the change locks a single customer out of a partial counter, which stands for all its counters in a
+	// bucket whose key has further parts. lockedOut does not include that counter, but the result then shows at least one
+	// customer.
 	bansRest bool
 }
 

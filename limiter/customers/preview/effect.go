@@ -11,7 +11,8 @@ import (
 type Effect struct {
 	LockedOut int `json:"locked_out"` // LockedOut counts each customer once, however many buckets lock it out. So does Freed.
 	Freed     int `json:"freed"`
-	// Buckets has the numbers for each bucket in which a customer's limit changes, sorted by name.
+	// Buckets has the numbers for each bucket in which a limit changes, or a customer is locked out or freed. It is sorted by
+	// name.
 	Buckets []Bucket `json:"buckets"`
 	// Changes has the first few limits that lock out, and then those that free. For one customer it continues
 	// with other changed limits, and with those that refuse as before.

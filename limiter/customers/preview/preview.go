@@ -25,7 +25,7 @@ import (
 
 // Previewer answers questions about the customers of one node. It is safe for concurrent use.
 type Previewer struct {
-	// Source gives access to the policy, the clock and the overrides. Other programs reach its fields through Limiter.Effects.
+	// Source gives access to the policy, the clock and the overrides.
 	Source
 	engine *engine.Engine // engine finds and reads the customers' counts.
 	// inert caches which overrides have a part that the policy cannot apply, because finding them takes a pass over all overrides.
