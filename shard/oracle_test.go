@@ -12,11 +12,11 @@ import (
 
 // All rules of the oracle have three units per second.
 const (
-	second = int64(time.Second)
-	limit       = int64(3)
-	interval    = int64(333_333_333) // ns in which a unit of the count drains
-	burst       = int64(999_999_999)
-	tick        = int64(time.Microsecond) // quotas and lockouts are exact at whole ticks
+	second   = int64(time.Second)
+	limit    = int64(3)
+	interval = int64(333_333_333) // ns in which a unit of the count drains
+	burst    = int64(999_999_999)
+	tick     = int64(time.Microsecond) // quotas and lockouts are exact at whole ticks
 )
 
 // entry is one key of the oracle: the instant at which it ends, and the units that a
