@@ -11,14 +11,11 @@
 package preview
 
 import (
-	"context"
 	"time"
 
-	"weir/cluster/txn"
 	"weir/internal/records"
 	"weir/internal/records/names"
 	"weir/internal/records/override"
-	"weir/leaky"
 	"weir/limiter/engine"
 	"weir/policy"
 )
@@ -34,7 +31,7 @@ type Previewer struct {
 	census censusCache
 }
 
-// Source has the fields of a [Previewer] that other programs can reach through Limiter.Effects, so all of them must stay.
+// Source has the state of the node from which a [Previewer] builds the present world.
 type Source struct {
 	Policy    func() *policy.Policy // Policy returns the policy in force.
 	Now       func() time.Time
@@ -44,17 +41,6 @@ type Source struct {
 
 	// InertParts returns a function that lists the parts of an override which a policy cannot apply.
 	InertParts func(*policy.Policy) func(*override.Override) []*policy.FieldError
-
-	// weir itself does not use the other fields. It reads with [engine.Read].
-
-	// Flush waits until the node has the names that other nodes have just queued for writing.
-	Flush func(context.Context)
-	// Find replaces each name, whose period is a guess, by that of the period in which its customer has counted, if there is one.
-	Find func(context.Context, []names.Name)
-	// Peek returns the outcome of a peek at each check.
-	Peek func(context.Context, []leaky.Check) []txn.Outcome
-	// PenaltyEnds returns until when block_for refuses the key of each check, or the zero time if it does not.
-	PenaltyEnds func(context.Context, []leaky.Check) []time.Time
 }
 
 // New returns the previewer of an engine. inertParts lists the parts of an override that a policy cannot apply, and becomes
@@ -63,25 +49,6 @@ func New(e *engine.Engine, inertParts func(*policy.Policy) func(*override.Overri
 	v := &Previewer{engine: e, Source: Source{
 		Policy: e.Policy, Now: e.Now, Keys: e.Keys, Overrides: &e.Overrides, Names: &e.Names, InertParts: inertParts,
 	}}
-	v.Flush = func(ctx context.Context) { e.Cluster.FlushNotes(ctx) }
-	v.Find = func(ctx context.Context, proposed []names.Name) {
-		list := make([]engine.Proposal, len(proposed))
-		for i, n := range proposed {
-			list[i].Name = n
-		}
-		e.Choose(ctx, e.InForce(), list)
-		for i := range list {
-			proposed[i] = list[i].Name
-		}
-	}
-	v.Peek = func(ctx context.Context, checks []leaky.Check) []txn.Outcome {
-		t := txn.Txn{Action: leaky.Peek, Each: true, Checks: checks}
-		e.Run(ctx, e.InForce(), txn.Options{}, &t)
-		return t.Outcomes
-	}
-	v.PenaltyEnds = func(ctx context.Context, checks []leaky.Check) []time.Time {
-		return e.PenaltyEnds(ctx, e.InForce(), checks)
-	}
 	e.Cluster.Records().Watch(records.Overrides, v.NoteOverrides)
 	return v
 }

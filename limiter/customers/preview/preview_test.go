@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/records/names"
 	"weir/internal/records/override"
 	"weir/leaky"
 	"weir/limiter"
@@ -407,24 +406,6 @@ func same[T comparable](t testing.TB, what string, got, want T) {
 var acme = limitertest.Org("acme")
 
 type amounts = map[string]int64
-
-// Programs written against 0.5 may call them.
-func TestReleasedFunctionsOfTheSourceReadCounts(t *testing.T) {
-	limitertest.WithBuckets(t, "  b: {limit: 2, period: month, key: [params.org], block_for: 1h}", func(t *testing.T, s *limitertest.Nodes) {
-		same(t, "allowed", s.Take(3, "b", "acme", `"billing_day":20`), 2)
-		v := s.Next().CustomerService().Previewer
-		v.Flush(t.Context())
-		c := v.Policy().CountersOf(v.Keys, []limiter.Subject{acme}, policy.Arrival{Now: v.Now, Overrides: v.Overrides, Names: v.Names})[0]
-		found := []names.Name{c.Name}
-		v.Find(t.Context(), found)
-		c.Name = found[0]
-		same(t, "end", time.Unix(c.Name.Ends(), 0).UTC().Day(), 20)
-		checks := []leaky.Check{v.Policy().Peek(&c, v.Overrides, v.Now(), nil)}
-		same(t, "remaining", v.Peek(t.Context(), checks)[0].Remaining, 0)
-		checks[0].Penalty = c.Penalty()
-		same(t, "the block", v.PenaltyEnds(t.Context(), checks)[0].Sub(v.Now()), time.Hour)
-	})
-}
 
 func TestOverrideNamesTheBucketsThatItsPlanDoesNotReach(t *testing.T) {
 	const rules = `
