@@ -89,6 +89,22 @@ func TestPreviewListsEachEditThatIsNotKnownToBeHarmless(t *testing.T) {
 	})
 }
 
+func TestPreviewInTestModeListsTheRulesThatStayEnforced(t *testing.T) {
+	const rules = `version: 1
+test_mode: true
+allowances:
+  log_in:
+    always: {kind: bucket, key: email, limit: 5, window: 15m}
+    unless_off: {kind: bucket, key: email, limit: 5, window: 15m, off_with: disable_rate_limits}
+`
+	synctest.Test(t, func(t *testing.T) {
+		s := limitertest.StartNodes(t, limitertest.Config{Policy: limitertest.Parse(t, rules), Names: []string{"a"}})
+		stricter := limitertest.Parse(t, strings.ReplaceAll(rules, "limit: 5", "limit: 1"))
+		e := s.Next().CustomerService().Previewer.OfPolicy(t.Context(), stricter)
+		same(t, "unchecked", strings.Join(e.Unchecked, "; "), "log_in/always: the limit goes from 5 to 1, and operations are not reported")
+	})
+}
+
 func TestPreviewSaysWhenAPeriodWouldEndEarly(t *testing.T) {
 	const rules = "  m: {limit: 5, period: month, key: [params.org]%s}"
 	limitertest.WithBuckets(t, fmt.Sprintf(rules, ""), func(t *testing.T, s *limitertest.Nodes) {

@@ -69,7 +69,8 @@ func (w world) limitOf(b *policy.Bucket, claim policy.Claim, subjects []override
 func (w world) limitOfRule(r *policy.OperationRule) limit {
 	own := policy.CustomerLimit{Rule: r.Rule, Limit: r.Rule.Limit(), Window: r.Window()}
 	ns := w.policy.NamespaceOfRule(r)
-	return limit{CustomerLimit: own, enforced: !ns.Switches.TurnOff(r) && !ns.TestMode}
+	isOffForTests := ns.TestMode && r.OffWith == policy.OffDisabled
+	return limit{CustomerLimit: own, enforced: !ns.Switches.TurnOff(r) && !isOffForTests}
 }
 
 // canRefuse reports whether the limit ever refuses a request.
