@@ -39,7 +39,7 @@ type group struct {
 	reply *txn.Reply // reply is where the caller of Decide finds the outcome.
 	// path has the node to ask next, and chooses another one after a redirect or a failure.
 	path holder.Path
-	// latest says why the last node has not decided the group. If that node knew no holder, one further node is tried.
+	// latest says why the last node has not decided the group. Only ReasonNoHolder allows the path's LastResort.
 	latest Reason
 	// reason is the first reason other than ReasonNoHolder, or ReasonNoHolder if there was no other. The metrics and the log give
 	// it if no node decides the group.

@@ -15,9 +15,9 @@ type Zoned struct {
 	// Fingerprint is the check's fingerprint before [Check.InPeriod] has mixed a period into it. It is 0 if the holder must only
 	// keep the counter for longer, and not look for another.
 	Fingerprint uint64
-	// End is the instant by which the asking node names the period, in Unix seconds. That is the period's end by that node's zone
-	// database, unless an edit of the calendar has moved the end. The holder tries instants near End to find the other node's
-	// counter.
+	// End is the label under which the asking node counts the period, in Unix seconds. The label is the period's end by that
+	// node's zone database, unless an edit of the calendar has moved the end. The holder tries labels near End to find the other
+	// node's counter.
 	End int64
 }
 

@@ -22,19 +22,19 @@ type memberTable struct {
 	mu sync.Mutex
 	// members has the living and the failed members, by name. It lacks this node.
 	members map[string]Member
-	// failed has the time of death of each member in the state Failed, by name. Members that died long ago are forgotten by it.
+	// failed has the time of death of each member in the state Failed, by name. Such a member is forgotten after rememberFor.
 	failed map[string]time.Time
 	// left has the time at which each run, or process of a member, has left, so that late gossip cannot bring it back. forget
 	// adds a backdated entry, which lasts only for forgetTime.
 	left map[run]time.Time
 	// missing has the failures of the last attempt to join the seeds and members that this node does not see. Operators see them,
-	// and they show that a node without living members is cut off.
+	// and they show that a node without living members may be cut off.
 	missing []*JoinError
 	// orderly says that the last living member has left in good order, or that the last member was forgotten. This node is then not
 	// alone, whichever seeds it misses. A living member clears it.
 	orderly bool
-	// alone is the answer of [Ring.Alone]: this node sees no living member, and misses a seed or a failed member. judge sets it
-	// under mu, and readers take no lock.
+	// alone is the answer of [Ring.Alone]: this node sees no living member, misses a seed or a failed member, and orderly is
+	// false. judge sets it under mu, and readers take no lock.
 	alone atomic.Bool
 	// changed holds a signal while a new View is due.
 	changed chan struct{}

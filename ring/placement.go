@@ -68,7 +68,6 @@ func place(members []Member) (owners, successors [Partitions]int16) {
 // member's new policy, leaves the active names unchanged.
 var recentPlacements = placementCache{byNames: map[string]*placement{}}
 
-// placementCache has recent assignments of partitions to members, because each takes some milliseconds to compute.
 type placementCache struct {
 	mu sync.Mutex
 	// byNames has the placements by the quoted list of the active members' names. mu protects the map; a placement never changes.

@@ -42,8 +42,8 @@ type Config struct {
 	// Replies wait for it, so it must return soon.
 	Behind func(peer string, by time.Duration)
 
-	// Heard is called for each handshake and each reply of a peer, even if the reply's call has ended. It must return soon. The
-	// caller counts these as signs of life.
+	// Heard is called for each sign of life of a peer: each handshake and each reply, even if the reply's call has ended. It must
+	// return soon.
 	Heard func(peer Node)
 
 	// Patience returns how much longer to wait for a peer when the timeout of a call is over. It is called again until it returns

@@ -27,8 +27,7 @@ type timeout struct {
 	total time.Duration
 	// awake is the latest reading of clock, or 0 if there is none. A long gap until the next reading shows a pause.
 	awake int64
-	// pauses is the number of parts in which this process has stood still. Beyond maxPauses such parts do count, so that every
-	// call ends.
+	// pauses is the number of parts in which this process has stood still.
 	pauses int
 	// resumed says that the present part follows a pause. In that part, wait ignores the end of its context, so that a reply that
 	// is already waiting can still be read.

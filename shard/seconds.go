@@ -19,8 +19,7 @@ import (
 // secondGrace is how long such a count outlives its second, for nodes whose wall clocks are behind.
 const secondGrace = int64(2 * time.Second)
 
-// secondCount is the count of a one-second period that this table has begun. The table empties it early, because it would
-// otherwise use capacity for up to two minutes.
+// secondCount is the count of a one-second period that this table has begun.
 type secondCount struct {
 	fingerprint uint64
 	// due is when to empty the count: secondGrace after the end of its period.
@@ -30,8 +29,7 @@ type secondCount struct {
 	expiry int64
 }
 
-// secondCounts has a table's counts of one-second periods that it has not yet reported as empty. The table empties them soon
-// after their second, and reports that so that the replica frees their capacity too.
+// secondCounts has a table's counts of one-second periods that it has not yet reported as empty.
 type secondCounts struct {
 	// mu protects list. Lock it before Table.mu.
 	mu sync.Mutex

@@ -16,8 +16,8 @@ import (
 // shortRow is the greatest length of a row that gets no cache.
 const shortRow = 32
 
-// slotCache speeds up concurrency limits with many slots. Each action reads the first word of every slot, which says when the
-// slot expires. These words are scattered over the table, so the cache keeps them side by side.
+// slotCache has the first words of the slots of a table's long rows. A row is the slots of one concurrency limit, and a slot's
+// first word says when the slot expires.
 type slotCache struct {
 	mu sync.Mutex
 	// byCount has the words by the fingerprint of their count, from slot 0 on. The mutex protects only the map, because

@@ -104,7 +104,7 @@ type TableStore struct {
 	*shard.Table
 	Now int64 // Now is the instant at which the store decides.
 
-	// nearLimit remembers the counts that were lately over half full, at which transactions peek before they take.
+	// nearLimit remembers the counts that were lately over half full. All-or-nothing transactions peek at these before they take.
 	nearLimit NearLimit
 	// results is the memory behind the Results of replies. Each call of Decide reuses both slices.
 	results []leaky.Result

@@ -11,8 +11,7 @@ import (
 type Outcome struct {
 	leaky.Result
 	// Cause says where the result comes from: the holder's exact count, this node's own count, an approximate count, or no count
-	// at all, because a node was full or unreachable or an earlier check has refused. It shows whether the result is exact, and
-	// whether a refund would find the units.
+	// at all, because a node was full or unreachable or an earlier check has refused.
 	Cause Cause
 	// Leads is true if the check is among the [Txn].Leading checks of its transaction, whose units stay spent even if a later
 	// check refuses.

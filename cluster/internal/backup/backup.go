@@ -67,14 +67,14 @@ var mergeNoteQuery = query.New("restore.merge-note", query.Text, query.Text)
 type Service struct {
 	// local has this node's name, its clocks and the blocked callers, and identifies the cluster in files.
 	local membership.Local
-	// members reaches the other nodes, which hold most partitions.
+	// members reaches the other nodes, for their partitions and for the steps of a restore.
 	members membership.Members
 	// node reads and merges the counts of this node's own partitions.
 	node Node
 	// records has the overrides, the customers' names and the history, which a backup includes.
 	records *recordsync.Store
-	// limiter restores what this package does not understand, such as calendars and customers' names. It is never nil, but a
-	// noLimiter until SetLimiter is called.
+	// limiter restores what this package does not understand, such as calendars and customers' names. It is never nil: until
+	// SetLimiter is called, it is a noLimiter.
 	limiter Limiter
 	// saver writes the result of a restore to this node's disk when the restoring node asks for that.
 	saver *saver

@@ -64,8 +64,7 @@ func (r *restoreRun) save(ctx context.Context) {
 	r.report.Incomplete = append(r.report.Incomplete, problems...)
 }
 
-// saver answers saveQuery, which asks this node to write a restore to its disk. It runs one save at a time, which may outlast
-// several queries.
+// saver answers saveQuery. It runs one save at a time, which may outlast several queries.
 type saver struct {
 	// save writes the node's state to its disk, after it has merged note, which has the backup's calendars and former windows.
 	save func(note string) error

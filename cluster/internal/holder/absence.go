@@ -39,11 +39,11 @@ type absence struct {
 	// may still arrive, so answers about lost counts stay degraded.
 	returnedAt int64
 
-	// lasting returns how long counts may last from now on. It is nil unless SetCountsLast has set it. A loss of counts is
-	// reported for that long.
+	// lasting returns how long counts may last from now on. It is nil unless SetCountsLast has set it. A loss of counts expires
+	// no sooner.
 	lasting func() time.Duration
-	// countEnd is when the counts of other nodes will have expired, according to their answers to surveys. A loss is reported at
-	// least until then.
+	// countEnd is when the counts of other nodes will have expired, according to their answers to surveys. A loss of counts
+	// expires no sooner.
 	countEnd int64
 }
 

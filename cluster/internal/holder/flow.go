@@ -54,8 +54,7 @@ type flow struct {
 	bulkCredit int // bulkCredit balances the two lines by currentWeight. Bulk batches come first while it is positive.
 }
 
-// share is the part of its flow's window that a batch occupies. A flow paces the batches to one peer, and its window is how many
-// bytes may be under way.
+// share is the part of its flow's window that a batch occupies.
 type share struct {
 	flow *flow
 	end  int64 // end is flow.sent just after the batch left. The share is free once flow.freed reaches it.
@@ -91,8 +90,7 @@ func (fs *flows) keep(isMember func(rpc.Node) bool) {
 // timeoutFor returns the time after which a batch counts as lost, given the round trip without a queue.
 func timeoutFor(trip time.Duration) time.Duration { return min(max(minTimeout, 2*trip), longestWait) }
 
-// request asks for a share of a window, which is the number of bytes that may be under way to one peer. A partition that finds
-// the window full waits in a line.
+// request asks for a share of a window.
 type request struct {
 	partition uint32
 	// priority says whether the batch has current changes for the replica, is a bulk transfer, or is urgent and never waits.

@@ -43,8 +43,8 @@ func (t *turns) take(now int64, length time.Duration) int64 {
 	return t.end
 }
 
-// journaling is what the holder keeps about the journal, which logs the changes of counters for a later merge. Sending the
-// journal to the replica and the disk is expensive, so these fields pace it. Its times are on the steady clock.
+// journaling is what the holder keeps to pace the sending of the journal to the replica and the disk. Its times are on the steady
+// clock.
 type journaling struct {
 	// unreplicated is true if the journal has entries that the replica and the disk lack.
 	unreplicated bool

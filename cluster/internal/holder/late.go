@@ -67,8 +67,7 @@ const (
 	evidenceFor = time.Second // evidenceFor is how long a series of late answers, or of timeouts, counts after its last one.
 )
 
-// lateness is the evidence for the state of a peer: quick, late if it keeps answering heartbeats late, or slow if waiting for it
-// costs more than a takeover. Answers that arrive together count as one, because one stall has held them all up.
+// lateness is the evidence for a [peerState]. Answers that arrive together count as one, because one stall has held them all up.
 type lateness struct {
 	// since is when the current series of late answers began, because only a lasting series makes the peer late or slow. It is 0
 	// after a quick answer, and while this node is selfLate, which means that most peers are late.

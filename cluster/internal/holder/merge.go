@@ -18,7 +18,7 @@ import (
 
 // offer is a stream that sends a copy, or the local table, to the holder for a merge.
 type offer struct {
-	// stream has the receiver, and numbers and repeats the messages.
+	// stream has the receiver, and tracks the message in flight, so that a lost one is repeated.
 	stream
 	// head is the version of the offered copy, by which the holder sees whether it has the copy's changes already. It is zero if
 	// the copy has no version, so that the offer sends plain words.
@@ -156,8 +156,8 @@ type arrival struct {
 	number  uint64   // number is the number of the sender's latest message. The answer repeats it.
 	// heardAt is when that message arrived, on the steady clock. The holder forgets the offer of a node that has fallen silent.
 	heardAt int64
-	// merged is true if the holder has the copy, but has not confirmed that to the sender yet. It waits until its replica has the
-	// result, because the sender may then lose its copy.
+	// merged is true if the holder has the copy, but has not confirmed that to the sender yet. The confirmation usually waits
+	// until the replica has the result, because the sender may then lose its copy.
 	merged bool
 }
 

@@ -79,8 +79,8 @@ type Partition struct {
 	holder rpc.Node // holder is the last known holder, or zero if none is known. While this node is granting, it is the new holder.
 	// epoch is the highest generation of the lease that this node knows, which reveals outdated holders. It never falls.
 	epoch uint64
-	// learnedAt is when this node last learned which node is the holder, on the steady clock. An owner whose news is older than
-	// newsLifetime searches again.
+	// learnedAt is when this node last learned which node is the holder, on the steady clock. After newsLifetime, an owner that
+	// is not the replica searches again.
 	learnedAt int64
 	// received is the highest message number accepted from the holder. It restarts at 0 with each new holder. It reveals late and
 	// duplicate messages.
@@ -158,8 +158,8 @@ type Partition struct {
 	// that also waits at the holder would otherwise count twice.
 	localAfter int64
 
-	// situation has the view and the reachable members as of the last call of maintain. It is the Situation without its pauses. A
-	// difference to the present one makes the partition tick, and restarts its timeouts.
+	// situation has the view and the reachable members as of the last call of maintain. It is the Situation without its pauses.
+	// When it is outdated, the partition needs a tick, which resets searching and the timeouts of the streams.
 	situation Situation
 	waiting   []*Call // waiting has the calls that wait for a route, at most maxWaiting.
 	reroute   bool    // reroute makes endStep route the waiting calls again, because they may have somewhere to go now.

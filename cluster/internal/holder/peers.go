@@ -89,8 +89,8 @@ type Peers struct {
 	// flows paces the batches of all partitions to each peer, so that they do not fill the link and delay heartbeats and calls.
 	flows   flows
 	copying copyThrottle // copying limits how many words a second this node sends to build copies.
-	// journals makes the partitions take turns at sending their journals, the logs of recent changes, which would otherwise take
-	// several cores while a member is missing.
+	// journals makes the partitions take turns at sending their journals, the logs of recent changes. Sending them would
+	// otherwise take several cores while a member is missing.
 	journals turns
 }
 

@@ -50,9 +50,9 @@ type survey struct {
 	mayOpen bool
 }
 
-// finding is the answer of one node to a survey, which searches for the holder of a partition.
+// finding is the answer of one node to a survey.
 type finding struct {
-	role     role     // role says whether the answering node holds the partition, is its replica, or has another copy or none.
+	role     role     // role says whether the answering node has the lease, is the replica, or has another copy or none.
 	epoch    uint64   // epoch is the highest generation of the partition's lease that the answering node knows.
 	holder   rpc.Node // holder is the holder that the answering node knows, or zero.
 	replaced bool     // replaced is true if that holder has started again since. It is then dead, so the survey does not ask it.
@@ -243,8 +243,7 @@ func (p *Partition) onStatusReply(from rpc.Node, m *rpc.Message) {
 	}
 }
 
-// findings sums up the answers to a survey, which searches for the holder of a partition. A claim is a node with the epoch of its
-// lease, and the highest epoch is the best.
+// findings sums up the answers to a survey. A claim is a node with the epoch of its lease, and the highest epoch is the best.
 type findings struct {
 	holder claim // holder is the best claim among the nodes with a lease, or zero.
 	// replica has the node and epoch of the best replica, or is zero. That node is asked to take over if there is no holder.

@@ -48,8 +48,7 @@ type sendWindow struct {
 	queue time.Duration
 }
 
-// period holds the results from the answers of a few round trips. They determine the send window, which is how many bytes may be
-// under way to a peer.
+// period holds the results from the answers of a few round trips, which determine the size of the [sendWindow].
 type period struct {
 	best int // best is the largest window, in bytes, that an answer of the period has suggested.
 	// carried is how many bytes the link carries before an answer is late, at the average rate of the period. It caps the window
@@ -105,7 +104,7 @@ func (w *sendWindow) advance(now int64) {
 	w.periodEnd = now + w.periodLength()
 }
 
-// sample is what one answer to a batch shows about the link. The send window, which limits the bytes under way, learns from it.
+// sample is what one answer to a batch shows about the link.
 type sample struct {
 	trip time.Duration // trip is the round trip of the batch.
 	load int           // load is the number of bytes that were under way when the batch left, including its own.

@@ -12,8 +12,7 @@ type erasure struct {
 	units int64
 }
 
-// oldTables has the two tables in which old releases kept refunds and resets, by fingerprint. Decoding converts them, so that a
-// merge does not undo these corrections.
+// oldTables has both tables, by fingerprint. Decoding converts them, so that a merge does not undo their refunds and resets.
 type oldTables struct {
 	// presumed has the units that refunds could not remove from a lost partition. They become refunds in the journal, which apply
 	// if the lost counts return.

@@ -31,9 +31,6 @@ const _ = uint(rpc.MaxQuery - records.MaxMessage - rpc.MaxName - 2) // This comp
 
 // Store is this node's copy of the replicated records: the overrides, the customers' names and the history. It is safe for
 // concurrent use.
-//
-// A node pushes its writes to its peers, and pulls the records that it has missed. Decisions must not wait for a write, so they
-// only queue their changes, which are called notes.
 type Store struct {
 	// local has this node's name and wall clock, and signals when the cluster closes.
 	local membership.Local
@@ -72,8 +69,8 @@ type Store struct {
 	// reports that a stop would lose the overrides.
 	keepsFile map[membership.Peer]bool
 
-	// turns has a channel for each living peer, which is full while notes are pushed to that peer. The map is replaced, never
-	// changed. So each peer gets one batch at a time.
+	// turns has a channel for each living peer, which is full while notes are pushed to that peer, so that each peer gets one
+	// batch at a time. The map is replaced, never changed.
 	turns map[membership.Peer]chan struct{}
 }
 
@@ -84,8 +81,7 @@ type Stats struct {
 	Durable, OneDisk, InMemory atomic.Uint64
 	// Pulled counts the records that this node had to fetch, because no push of their writer had brought them.
 	Pulled atomic.Uint64
-	// DroppedNotes counts the notes dropped because the queue or the table was full. A note is a change of a record that a
-	// decision has queued, so as not to wait for a write.
+	// DroppedNotes counts the notes dropped because the queue or the table was full.
 	DroppedNotes atomic.Uint64
 }
 

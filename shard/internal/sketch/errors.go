@@ -7,8 +7,8 @@ type Errors struct {
 	Inflated float64
 	// Exhausted is the fraction of unused keys that seem to have spent their whole limit.
 	Exhausted float64
-	// ForgottenRefunds is the number of refunds that the sketch has forgotten because its table of credits was full, and whose
-	// units therefore still count.
+	// ForgottenRefunds is the number of credits that the sketch has dropped for lack of space, and whose units still count. A
+	// credit is what one key has given back in one grid.
 	ForgottenRefunds int64
 }
 

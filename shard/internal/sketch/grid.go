@@ -22,10 +22,10 @@ const (
 // grid is one count-min sketch. It counts the units of a group that return at one instant, under limits with the same number of
 // bits.
 //
-// A cell is a counter that several keys share. A key's count has parts, each with three cells, and spills into the next part when
-// one is full. A refund must lower no cell, so it is stored as a credit: units that only this key subtracts.
+// A cell is a counter that several keys share. A refund must lower no cell, so it is stored as a credit: units that only this key
+// subtracts.
 type grid struct {
-	// group identifies the keys that count in this grid. The sketch files the grid under it.
+	// group identifies the keys that count in this grid.
 	group Group
 	// bits is the number of bits of the highest count that fits into one part. Keys whose limits need fewer bits ignore the grid.
 	bits uint8
@@ -52,15 +52,15 @@ type grid struct {
 
 	// credits has the units that keys have given back. All grids of a sketch share it.
 	credits *creditTable
-	// displacedCredits is the number of this grid's credits that newer ones have pushed out of the full credit table.
-	// [Sketch.Errors] reports them as forgotten refunds.
+	// displacedCredits is the number of this grid's credits that newer ones have pushed out of the credit table. [Sketch.Errors]
+	// reports them as forgotten refunds.
 	displacedCredits atomic.Uint64
 
 	// hasSpilled says that some count has exceeded its first part. Until then, reads skip the further parts, which could only add
 	// false units.
 	hasSpilled atomic.Bool
-	// isLegacy says that the grid comes from a file without credits, whose writer has clipped each count to one part. Such a grid
-	// counts as saturated, so that new units go to another one.
+	// isLegacy says that the grid comes from a file without a supplement (supplement.go), whose writer has clipped each count to
+	// one part. Such a grid counts as saturated, so that new units go to another one.
 	isLegacy bool
 
 	// isSmall says that a larger grid follows once this one is saturated (growth.go).

@@ -25,7 +25,8 @@ type gridNote struct {
 	// Layout says how to read the grid's counts: legacyLayout if its writer has clipped them to their first part, spilledLayout
 	// if some go on in further parts, and otherwise plainLayout.
 	Layout uint64
-	// DisplacedCredits is the number of the grid's refunds that the full credit table has forgotten, for [Sketch.Errors].
+	// DisplacedCredits is the number of the grid's credits that newer ones have pushed out of the credit table, for
+	// [Sketch.Errors].
 	DisplacedCredits uint64
 }
 
