@@ -101,7 +101,8 @@ allowances:
 		s := limitertest.StartNodes(t, limitertest.Config{Policy: limitertest.Parse(t, rules), Names: []string{"a"}})
 		stricter := limitertest.Parse(t, strings.ReplaceAll(rules, "limit: 5", "limit: 1"))
 		e := s.Next().CustomerService().Previewer.OfPolicy(t.Context(), stricter)
-		same(t, "unchecked", strings.Join(e.Unchecked, "; "), "log_in/always: the limit goes from 5 to 1, and operations are not reported")
+		same(t, "unchecked", strings.Join(e.Unchecked, "; "),
+			"log_in/always: the limit goes from 5 per 15m to 1 per 15m, and operations are not reported")
 	})
 }
 
