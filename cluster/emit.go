@@ -46,7 +46,6 @@ func classOf(m *rpc.Message) class {
 func (c *Cluster) emit(out *output) {
 	c.stats.CountsCopied.Add(int64(out.Copied))
 	c.stats.TakenOver.Add(int64(len(out.TakenFrom)))
-	c.stats.Opened.Add(int64(out.Opened))
 	c.stats.HandedOver.Add(int64(out.HandedOver))
 	if out.Cleared > 0 {
 		c.cleared.Store(c.now())

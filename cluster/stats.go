@@ -16,7 +16,6 @@ type Stats struct {
 	CountsCopied atomic.Int64          // CountsCopied counts the counts sent to build copies, for handovers and new replicas.
 	HandedOver   atomic.Int64          // HandedOver counts the partitions handed over to their owner.
 	TakenOver    atomic.Int64          // TakenOver counts the partitions taken from a failed holder.
-	Opened       atomic.Int64          // Opened counts the partitions opened because no node held them, as at the first start.
 	Dropped      atomic.Int64          // Dropped counts the counters of periods dropped because a node was crowded.
 	Purged       atomic.Int64          // Purged counts the counters of periods dropped by [Cluster.Purge].
 }
