@@ -9,7 +9,7 @@ import (
 type Call struct {
 	Client  *Client
 	Request *DecideRequest
-	Reply   *DecideReply
+	Reply   *DecideReply // Reply is supplied by the caller, and receives the answer.
 	// Err is set by DecideAll. It is nil if Reply has the answer.
 	Err error
 

@@ -61,8 +61,10 @@ type PeriodChoice struct {
 
 	// Key is the fingerprint of the period's counter, by which the record of the customer's present plan is found. Key and Ends are
 	// set only if the period has a name, which is such a record.
-	Key  uint64
-	Ends int64 // Ends is the end of the period, in Unix seconds.
+	Key uint64
+	// Ends is the end of the customer's own period, in Unix seconds. The refusal log needs it to know how long a refusal still
+	// holds.
+	Ends int64
 }
 
 // SetKey notes the key of a bucket or an operation's rule, and the params that it names.

@@ -35,7 +35,8 @@ type sendWindow struct {
 	// madeLate is true if the last answer was late by more than the base explains. The replica's changes then get no larger
 	// window than bulk batches.
 	madeLate bool
-	// answeredAt is when the last answer arrived. It shows whether the window is in use.
+	// answeredAt is when the last answer arrived, on the steady clock. The measurements of a window without a recent answer are
+	// stale, so other flows do not count its queue.
 	answeredAt int64
 
 	least time.Duration // least is the shortest round trip ever measured. An answer that is nearly as quick confirms base.
