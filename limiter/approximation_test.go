@@ -18,7 +18,7 @@ import (
 const estimated = `
 version: 1
 ratelimit_headers: draft-10
-global: {limit: 5, window: 2h}
+global: {limit: 5, window: 2h, effect: revoke_session}
 buckets:
   flood:    {limit: 5, window: 2h, key: [params.id], exempt_from_global: true}
   window:   {limit: 5, window: 2h, key: [params.id], exempt_from_global: true, refusal: {status: 402, body: {own: "{retry_after}"}}}

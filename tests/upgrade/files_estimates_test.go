@@ -161,11 +161,13 @@ func switchWithCredits(t *testing.T, old, current version) {
 	n.run(old.binary, func(*nodetest.Process) {
 		same(t, "the release has every unit of the flood", n.floodWithUnits(4000), 4000)
 		same(t, "the release has forgotten only the refunds", n.logins("victim", 9), 2)
+		same(t, "a key without refunds", n.logins("late", 9), 5)
 	})
 	n.run(current.binary, func(*nodetest.Process) {
 		same(t, "every unit of the flood is still there", n.floodWithUnits(4000), 4000)
-		n.refund("victim", 1)
-		same(t, "a unit of the release is refunded", n.logins("victim", 9), 1)
+		// The key "victim" would not do here. Its refunds are back if the release has stopped before its first sweep.
+		n.refund("late", 1)
+		same(t, "a unit of the release is refunded", n.logins("late", 9), 1)
 	})
 }
 

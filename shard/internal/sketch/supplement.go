@@ -10,8 +10,8 @@ import (
 // The supplement is the part of a file that refunds need: the credits, and the layout of each grid. A grid from a file without it
 // is a legacy grid, which has no credits and takes no further units.
 //
-// The supplement is encoded like a grid that has ended long ago. So a release that knows no credits can load it, and sweeps it
-// away before new units make it out of date. Its words are:
+// The supplement is encoded like a grid that has ended long ago. So a release that knows no credits can load it, and drops it
+// in its first sweep. If that release stops sooner, its file still has the credits, none of which it has spent. The words are:
 //
 //	n, then the places of the credit table, which are pairs of a tag and a value, and then a [gridNote] for each of n grids
 
