@@ -46,6 +46,27 @@ routes: {"GET /x/:org": ["a::org"], "GET /y": ["a::org"]}`
 	})
 }
 
+func TestWhyShowsAVisitorNoCountOfAnAccountInItsOrganisation(t *testing.T) {
+	const rules = `version: 1
+buckets: {a: {limit: 5, period: month, key: [params.org, caller], report: true}}
+routes: {"GET /x/:org": [a]}`
+	synctest.Test(t, func(t *testing.T) {
+		s := limitertest.StartNodes(t, limitertest.Config{Policy: limitertest.Parse(t, rules)})
+		takeOn(s, "GET /x/:org")
+		remainingOf := func(ip string) string {
+			found, err := s.Limiters[0].Examine(t.Context(), limiter.Question{Subjects: []limiter.Subject{limitertest.Org("acme")}, IP: ip})
+			same(t, "error", err, nil)
+			var remaining []int64
+			for _, l := range found.Limits {
+				remaining = append(remaining, l.Remaining)
+			}
+			return fmt.Sprint(remaining)
+		}
+		same(t, "the organisation", remainingOf(""), "[4]")
+		same(t, "a visitor", remainingOf("192.0.2.1"), "[5]")
+	})
+}
+
 // sharedByPaths returns a policy whose bucket has a count for each organisation, and one for all requests of GET /y.
 func sharedByPaths(report string) string {
 	return `version: 1
