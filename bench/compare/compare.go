@@ -28,8 +28,8 @@ type comparison struct {
 	directory string // for files; it is removed at the end
 	policy    string // the file of policy.yaml
 	usual     turns.Schedule
-	long      turns.Schedule // for the README's table
-	ofKinds   turns.Schedule // for the part kinds
+	long      turns.Schedule // long schedules the main rows, which METHOD.md lists.
+	ofKinds   turns.Schedule // ofKinds schedules the part "kinds", which times every feature.
 	duration  time.Duration  // measurements without turns last multiples of it
 	keys      uint64         // number of keys
 	inTable   uint64         // keys for bench/compare/table
@@ -49,7 +49,7 @@ type comparison struct {
 	tenants       tenantFlags
 	floods        floodFlags
 
-	featureGroups []features.Group // of the part kinds
+	featureGroups []features.Group // featureGroups has the cases of the part "kinds".
 
 	failoverSeconds int // after the event
 

@@ -82,7 +82,7 @@ type parser struct {
 	raw     rawEntry
 
 	stamp string // stamp is the latest timestamp, which the next line often repeats.
-	at    int64  // at is its value, in Unix nanoseconds.
+	at    int64  // at is the time that stamp denotes, in Unix nanoseconds.
 
 	outerStamp []byte   // outerStamp is the innermost timestamp among the wrappers of the line.
 	parts      []byte   // parts collects a line that a container runtime has split.
