@@ -75,7 +75,7 @@
 //   - Every dropped word had expired, so it meant the same as no word. A concurrent call never
 //     decides at an earlier instant, see [Table.Advance].
 //
-// With the build tag invariants the code checks these claims while it runs. The tests
+// With [invariants.Enabled], the code checks these claims while it runs. The tests
 // compare the table with a map behind a mutex, under random operations and with
 // fingerprints that all collide, and check that concurrent histories are linearizable.
 package shard

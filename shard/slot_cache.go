@@ -3,6 +3,8 @@ package shard
 import (
 	"fmt"
 	"sync"
+
+	"weir/internal/invariants"
 )
 
 // Every action on a count of slots surveys the first word of each slot in its row, see slots.go. Those words are
@@ -47,7 +49,7 @@ func (r *slotRow) loadCachedSlots(length int64) {
 	cache.mu.Lock()
 	defer cache.mu.Unlock()
 	r.cached = cache.byCount[r.check.Fingerprint] // A row that has become short must still update its cache.
-	if invariants {
+	if invariants.Enabled {
 		r.verifyCachedSlots()
 	}
 	if !isLong || int64(len(r.cached)) >= length {

@@ -21,7 +21,7 @@ func TestGoGatewayOfPageAnswersAsShown(t *testing.T) {
 	if err := os.WriteFile(program+".go", []byte(g.code["go"]), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if out, err := exec.Command("go", "build", "-trimpath", "-ldflags=-s", "-o", program, program+".go").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "build", "-ldflags=-s", "-o", program, program+".go").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	g.test(t, exec.Command(program))

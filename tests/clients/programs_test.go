@@ -66,8 +66,8 @@ func TestGoProgramOfPageEndsWithRefusal(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, edit, _ := strings.Cut(nodetest.Block(t, page, "install"), "cd api && ")
-	build := exec.Command("sh", "-ec", "go mod init example.com/api\n"+edit+"go build -o api .")
-	build.Dir, build.Env = filepath.Join(dir, "api"), append(os.Environ(), "GOFLAGS=-mod=readonly -trimpath", "GOWORK=off")
+	build := exec.Command("sh", "-ec", "go mod init example.com/api\n"+edit+"go build -mod=readonly -o api .")
+	build.Dir, build.Env = filepath.Join(dir, "api"), append(os.Environ(), "GOWORK=off")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}

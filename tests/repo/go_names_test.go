@@ -102,9 +102,8 @@ type goCode struct {
 
 func loadGoCode(t *testing.T) *goCode {
 	const format = "{{if and .Module .Module.Main}}{{.ImportPath}}\t{{.Dir}}\t{{.Export}}{{end}}"
-	list := exec.Command("go", "list", "-trimpath", "-deps", "-export", "-f", format, "weir/node")
+	list := exec.Command("go", "list", "-deps", "-export", "-f", format, "weir/node")
 	list.Args = append(list.Args, clientPackages...)
-	list.Env = append(os.Environ(), "CGO_ENABLED=0") // as in scripts/build, whose cache it shares
 	var problems strings.Builder
 	list.Stderr = &problems
 	out, err := list.Output()

@@ -30,7 +30,8 @@ func (f failure) command() string {
 		pattern = "^" + strings.ReplaceAll(regexp.QuoteMeta(f.Test), "/", "$/^") + "$"
 	}
 	pattern = strings.ReplaceAll(pattern, "'", `'\''`)
-	line := fmt.Sprintf("go -C %s test -tags invariants -count=1 -run '%s'", strings.TrimPrefix(f.Package, "weir/"), pattern)
+	const checkInvariants = "-ldflags=-X=weir/internal/invariants.checks=on"
+	line := fmt.Sprintf("go -C %s test %s -count=1 -run '%s'", strings.TrimPrefix(f.Package, "weir/"), checkInvariants, pattern)
 	if level := os.Getenv(effort.Variable); level != "" {
 		return effort.Variable + "=" + level + " " + line
 	}

@@ -35,7 +35,7 @@ const failing = `
 {"Action":"output","Package":"p","Output":"FAIL\tp\n"}
 {"Action":"fail","Package":"p"}`
 
-const alone = "    to run it alone: WEIR_TEST_EFFORT=gate go -C p test -tags invariants -count=1 -run "
+const alone = "    to run it alone: WEIR_TEST_EFFORT=gate go -C p test -ldflags=-X=weir/internal/invariants.checks=on -count=1 -run "
 
 func TestSummaryHasFirstErrorOfEachFailure(t *testing.T) {
 	t.Setenv(effort.Variable, "gate")

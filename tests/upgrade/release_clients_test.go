@@ -17,7 +17,7 @@ import (
 // runGoProgramOf runs the program for a release with the client of v, against a current node.
 func (v version) runGoProgramOf(t *testing.T, release version) {
 	file := tempFile(t, "main.go", nodetest.ReadFile(t, release.testdata(".go")))
-	outputIn(t, v.dir, "go", "run", "-trimpath", file, release.startCurrentNode(t))
+	outputIn(t, v.dir, "go", "run", file, release.startCurrentNode(t))
 }
 
 // checkPython does the same for Python, and compares the names of both clients.

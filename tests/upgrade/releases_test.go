@@ -105,7 +105,7 @@ func (v version) runGoExamplesOf(t *testing.T, release version) {
 	examples = strings.Replace(examples, "global: {limit: 2, window: 1h}", "global: {limit: 2, window: 1h, effect: revoke_session}", 1)
 	putFile(t, dir+"/example_test.go", examples)
 	putFile(t, dir+"/node_test.go", nodetest.ReadFile(t, "testdata/releases/node_test.go"))
-	t.Log(outputIn(t, v.dir, "go", "test", "-vet=off", "-trimpath", "-v", "-run", "^Example",
+	t.Log(outputIn(t, v.dir, "go", "test", "-vet=off", "-v", "-run", "^Example",
 		dir+"/example_test.go", dir+"/node_test.go", "-weir", nodetest.Program(t)))
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"weir/internal/invariants"
 	"weir/rpc"
 )
 
@@ -19,7 +20,7 @@ const (
 	roleHolder                 // roleHolder has the lease, and decides.
 )
 
-// nextRoles has the legal changes of each role. With the build tag invariants, any other change panics.
+// nextRoles has the legal changes of each role. With [invariants.Enabled], any other change panics.
 var nextRoles = [...][]role{
 	roleNone: {
 		roleNone,       // the holder repeats its order to drop the copy
@@ -56,7 +57,7 @@ var nextRoles = [...][]role{
 
 // become changes the role, and clears the state that the new role must not have. No other function assigns the role.
 func (p *Partition) become(next role) {
-	if invariants && !slices.Contains(nextRoles[p.role], next) {
+	if invariants.Enabled && !slices.Contains(nextRoles[p.role], next) {
 		panic(fmt.Sprintf("holder: partition %d must not change from role %d to role %d", p.id, p.role, next))
 	}
 	hadLease := p.hasLease()

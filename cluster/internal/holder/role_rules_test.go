@@ -1,6 +1,10 @@
 package holder
 
-import "testing"
+import (
+	"testing"
+
+	"weir/internal/invariants"
+)
 
 func TestFormerHolderKeepsNothingOfItsLease(t *testing.T) {
 	a := surveyingA(t).hears("B", notHolder, 3, "B")
@@ -13,7 +17,7 @@ func TestNewHolderKeepsNothingOfItsTimeAsACopy(t *testing.T) {
 	expect(t, "B follows a holder", b.p.copy.follows, false)
 }
 
-func TestIllegalChangeOfRolePanicsOnlyWithTheTagInvariants(t *testing.T) {
-	defer func() { expect(t, "panic", recover() != nil, invariants) }()
+func TestIllegalChangeOfRolePanicsOnlyIfInvariantsAreChecked(t *testing.T) {
+	defer func() { expect(t, "panic", recover() != nil, invariants.Enabled) }()
 	bystanderC(t).p.become(roleReplica)
 }

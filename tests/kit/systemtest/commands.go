@@ -17,7 +17,6 @@ func Shell(t *testing.T, folder, command string) string {
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "sh", "-c", command)
 	cmd.Dir = folder
-	cmd.Env = append(cmd.Environ(), "GOFLAGS=-trimpath") // shares the build cache with other folders
 	cmd.WaitDelay = 10 * time.Second
 	var errors strings.Builder
 	cmd.Stderr = &errors
