@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"runtime/debug"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -20,10 +19,11 @@ import (
 	"weir/rpc"
 	"weir/tests/kit/effort"
 	"weir/tests/kit/fabric"
+	"weir/tests/kit/heap"
 )
 
 func TestMain(m *testing.M) {
-	debug.SetGCPercent(300) // simulated nodes otherwise spend much of their time collecting garbage
+	heap.CollectSeldom()
 	goleak.VerifyTestMain(m)
 }
 

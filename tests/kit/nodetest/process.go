@@ -11,7 +11,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
-	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -23,6 +22,7 @@ import (
 	"go.uber.org/goleak"
 
 	"weir/tests/kit/effort"
+	"weir/tests/kit/heap"
 )
 
 // Main runs the tests of a package that uses this one, and fails if a goroutine is left
@@ -30,7 +30,7 @@ import (
 func Main(m goleak.TestingM, options ...goleak.Option) {
 	// Most tests wait most of the time. But on a busy machine, the heartbeats of more clusters can use up the share of one process.
 	flag.Set("test.parallel", strconv.Itoa(min(runtime.GOMAXPROCS(0)+1, 8)))
-	debug.SetGCPercent(300) // nodes otherwise spend much of their time collecting garbage
+	heap.CollectSeldom()
 	// curl and Python would send their calls to loopback through a proxy. Downloads use https_proxy.
 	for _, name := range []string{"http_proxy", "HTTP_PROXY", "all_proxy", "ALL_PROXY"} {
 		os.Unsetenv(name)
