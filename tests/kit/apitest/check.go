@@ -134,9 +134,22 @@ func (a *answer) checkBody(c Call) error {
 	case schema == nil:
 		return nil
 	case strings.HasSuffix(media, "json"):
-		return validate(schema, c.Answer)
+		return a.checkJSON(schema, c.Answer)
 	}
 	return schema.Validate(string(c.Answer))
+}
+
+// checkJSON validates a body, unless it repeats the last valid one.
+func (a *answer) checkJSON(schema *jsonschema.Schema, text []byte) error {
+	body := validBody{schema, string(text)}
+	if last := a.lastValid.Load(); last != nil && *last == body {
+		return nil
+	}
+	if err := validate(schema, text); err != nil {
+		return err
+	}
+	a.lastValid.Store(&body)
+	return nil
 }
 
 func validate(schema *jsonschema.Schema, text []byte) error {

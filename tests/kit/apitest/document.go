@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
@@ -43,6 +44,15 @@ type Operation struct {
 type answer struct {
 	headers map[string]headerRule         // by canonical name
 	content map[string]*jsonschema.Schema // by media type; nil: any body
+
+	// lastValid is the latest JSON body that has passed its schema. Tests that fill a node get the same long answer many times.
+	lastValid atomic.Pointer[validBody]
+}
+
+// validBody is a body with the schema that it has passed.
+type validBody struct {
+	schema *jsonschema.Schema
+	text   string
 }
 
 type headerRule struct {
