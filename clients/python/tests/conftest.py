@@ -26,7 +26,7 @@ def pytest_runtest_setup(item: pytest.Item) -> None:
 
 @pytest.fixture(scope="session")
 def binary(tmp_path_factory: pytest.TempPathFactory) -> str:
-    if path := os.environ.get("TEST_WEIR_BINARY"):
+    if path := os.environ.get("WEIR_TEST_BUILT"):
         return path
     directory = tmp_path_factory.mktemp("bin")
     subprocess.run([HERE / "../../../scripts/install", directory], check=True)

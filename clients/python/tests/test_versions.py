@@ -43,7 +43,7 @@ def test_lower_bounds_are_installed() -> None:
 def run_tests(names: list[str], libraries: str, binary: str) -> None:
     files = [str(HERE / f"test_{name}.py") for name in sorted(names)]
     command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", *files]
-    variables = {"PYTHONPATH": libraries, "TEST_WEIR_BINARY": binary, "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
+    variables = {"PYTHONPATH": libraries, "WEIR_TEST_BUILT": binary, "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
     result = subprocess.run(command, env=os.environ | variables, capture_output=True, text=True)
     versions = sorted(f"{d.name} {d.version}" for d in metadata.distributions(path=[libraries]))
     assert result.returncode == 0, f"{result.stdout}{result.stderr}with {', '.join(versions)}"
