@@ -67,7 +67,10 @@ func TestExhaustedShareIsThatOfNewKeys(t *testing.T) {
 	const cells = 1 << 16
 	s, class := sized(3*cells/8*9/8), NewClass(GroupOf(0, time.Hour), 1, 1) // too small for small grids
 	for key := range uint64(cells / 3) {
-		s.Add(class, 1<<40+2*key, 1, start, int64(time.Hour))
+		key = 1<<40 + 2*key
+		if units, _ := s.Count(class, key, start, 0); units == 0 { // A node refuses any other key. Its unit would spill into further cells.
+			s.Add(class, key, 1, start, int64(time.Hour))
+		}
 	}
 	want := math.Pow(1-1/math.E, cellsOfKey)
 	if got := s.Errors(start).Exhausted; math.Abs(got-want) > 0.07 { // seven standard deviations
