@@ -21,7 +21,7 @@ import (
 // commandLine is the table of commands. The type of a row holds the command's flags, and has one of
 // the methods that [actionOf] knows. A new command needs a row here, and its name in docs/flags.md.
 type commandLine struct {
-	Serve serveFlags `cmd:"" default:"withargs" help:"Run a node (the default)."`
+	Serve serveFlags `cmd:"" default:"withargs" help:"Run a node."`
 	Proxy proxyFlags `cmd:"" help:"Run a reverse proxy that limits an application."`
 
 	Status  ask.Status  `cmd:"" help:"Show the members and what is wrong with them." group:"On call:"`
@@ -53,6 +53,8 @@ type commandLine struct {
 	PrintVersion kong.VersionFlag `name:"version" help:"Print the version." env:"-"`
 
 	emptyAccount bool // emptyAccount is true if an empty --account makes a list show all customers, which gets a warning.
+	// isBare is true if there is no argument, and no variable sets a flag of weir serve. weir then prints its help.
+	isBare bool
 }
 
 // withoutOtherCommands returns an option that keeps only the command of the first argument in the parser. Reading the tags of all

@@ -149,6 +149,14 @@ func chooseShownPolicy(ctx *kong.Context) error {
 	return nil
 }
 
+// setsAnyFlag reports whether an argument or a variable sets a flag of the selected command.
+func setsAnyFlag(ctx *kong.Context) bool {
+	return slices.ContainsFunc(ctx.Selected().Flags, func(flag *kong.Flag) bool {
+		_, from := findFlag(ctx, flag.Name)
+		return from != fromDefault
+	})
+}
+
 // findFlag returns a flag of the selected command, or nil, and the source of its value.
 func findFlag(ctx *kong.Context, name string) (*kong.Flag, source) {
 	flags := ctx.Selected().Flags

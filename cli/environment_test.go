@@ -58,6 +58,35 @@ func TestOnlyMisspeltVariablesStopTheStart(t *testing.T) {
 	}
 }
 
+func TestBareCommandPrintsTheHelpUnlessAVariableConfiguresANode(t *testing.T) {
+	_, help, _ := command("--help")
+	t.Setenv("WEIR_TEST_ALL", "1")
+	t.Setenv("WEIR_SERVICE_HOST", "10.96.0.7") // Kubernetes sets it for a service called weir.
+	t.Setenv("WEIR_TOKEN_FILE", "token")       // Only the commands that ask a node read it.
+	t.Setenv("WEIR_POLICY", "")
+	expect(t, exitUsage, "", help)
+
+	t.Setenv("WEIR_POLICY_FN", "p.yaml")
+	expect(t, exitUsage, "", help+"weir: ignoring the unknown variable WEIR_POLICY_FN; did you mean WEIR_POLICY?\n")
+}
+
+func TestAnyArgumentOrVariableOfANodeSelectsServe(t *testing.T) {
+	expectServe := func(args ...string) {
+		t.Helper()
+		selected, line, err := parseFlags(args, io.Discard)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if selected != &line.Serve || line.isBare {
+			t.Errorf("weir %q selects %T, and isBare is %t", args, selected, line.isBare)
+		}
+	}
+	expectServe("serve")
+	expectServe("--in-memory")
+	t.Setenv("WEIR_HTTP", "127.0.0.1:8080") // A variable counts even if it repeats the default.
+	expectServe()
+}
+
 func TestForeignVariablesGetAWarning(t *testing.T) {
 	t.Setenv("WEIR_VERSION", "1.2")
 	t.Setenv("WEIR_POLICY_FN", "p.yaml")

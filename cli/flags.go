@@ -126,6 +126,7 @@ func parseFlags(args []string, stdout io.Writer) (command any, line *commandLine
 		return nil, nil, err
 	}
 	line.emptyAccount = listsAllByEmptyAccount(ctx, command)
+	line.isBare = len(args) == 0 && !setsAnyFlag(ctx)
 	return command, line, nil
 }
 

@@ -7,7 +7,7 @@ import (
 	"github.com/alecthomas/kong"
 )
 
-const description = `A distributed in-memory rate limiter. Without a command, weir runs a node. A flag can also be set by the environment variable beside it.`
+const description = `A distributed in-memory rate limiter. "weir serve" runs a node. A flag can also be set by the environment variable beside it.`
 
 // notesHeading divides the Help of a command. What the command is for, and its examples, come before it. The exit status
 // and rare cases follow it.
@@ -87,6 +87,8 @@ Examples:
 Notes:
 
 Exit status: 0 after a stop, 1 if the node could not save or hand over its counts, and 2 if it cannot start.
+
+You may leave out the word serve if you set any of its flags, as an argument or by its variable.
 
 SIGTERM or Ctrl-C stops the node; a second signal, a second or more later, ends it before it has handed over its buckets. SIGHUP reloads policy, secret, tokens and certificates. $OTEL_EXPORTER_OTLP_ENDPOINT turns on traces.
 

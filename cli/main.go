@@ -48,6 +48,11 @@ func execute(args []string, stdout, stderr io.Writer) (status int, err error) {
 	if command == nil { // parseFlags has printed the help
 		return console.ExitOK, nil
 	}
+	if line.isBare {
+		_, _, err := parseFlags([]string{"--help"}, stderr)
+		warnOfEnvironment(nil, stderr) // An unknown variable may have been meant to configure a node.
+		return console.ExitUsage, err
+	}
 	switch command.(type) {
 	case *serveFlags: // A node warns by itself, through its log queue.
 	case *proxyFlags: // The proxy reads no variables.
