@@ -39,3 +39,4 @@ EXPOSE 8080 8081 7946/tcp 7946/udp 7947
 ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 USER 65532:65532
 ENTRYPOINT ["/weir"]
+CMD ["serve"]

@@ -2,6 +2,7 @@ package main
 
 import (
 	"archive/tar"
+	"fmt"
 	"io"
 	"os"
 	"os/exec"
@@ -60,7 +61,7 @@ func TestDockerfilePutsWeirOnThePath(t *testing.T) {
 	if variable == nil || step == nil {
 		t.Fatal("the Dockerfile sets no PATH, or makes no link")
 	}
-	if got := settings("/weir").Env; !slices.Equal(got, variable[1:2]) {
+	if got := settings("").Env; !slices.Equal(got, variable[1:2]) {
 		t.Errorf("scripts/lib/image sets %q, but the Dockerfile %q", got, variable[1])
 	}
 	root := t.TempDir()
@@ -69,6 +70,26 @@ func TestDockerfilePutsWeirOnThePath(t *testing.T) {
 	search := strings.ReplaceAll(":"+variable[2], ":", ":"+root)[1:]
 	if said := run(t, "env", "PATH="+search, "weir"); said != "found\n" {
 		t.Errorf("weir says %q", said)
+	}
+}
+
+func TestBothImagesRunServeUnlessGivenArguments(t *testing.T) {
+	const want = "ENTRYPOINT [\"/weir\"]\nCMD [\"serve\"]\n"
+	dockerfile, err := os.ReadFile("../../../docs/deploy/Dockerfile")
+	check(t, err)
+	if !strings.HasSuffix(string(dockerfile), want) {
+		t.Errorf("the Dockerfile does not end with\n%s", want)
+	}
+	config := settings("")
+	if got := fmt.Sprintf("ENTRYPOINT %q\nCMD %q\n", config.Entrypoint, config.Cmd); got != want {
+		t.Errorf("scripts/lib/image sets\n%s", got)
+	}
+}
+
+func TestAnotherEntrypointGetsNoArguments(t *testing.T) {
+	config := settings("/bin/sleep 1000")
+	if got := slices.Concat(config.Entrypoint, config.Cmd); !slices.Equal(got, []string{"/bin/sleep", "1000"}) {
+		t.Errorf("the image runs %q", got)
 	}
 }
 

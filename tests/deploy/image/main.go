@@ -21,7 +21,7 @@ import (
 func main() {
 	name := flag.String("name", "", "the image's name and tag")
 	output := flag.String("o", "", "the directory to write")
-	entrypoint := flag.String("entrypoint", "/weir", "the command, with spaces between its arguments")
+	entrypoint := flag.String("entrypoint", "", "a command to run instead of /weir serve, with spaces between its arguments")
 	flag.Parse()
 	log.SetFlags(0)
 	if *name == "" || *output == "" || flag.NArg() == 0 {
@@ -32,14 +32,20 @@ func main() {
 	}
 }
 
-// settings returns what the Dockerfile sets.
+// settings returns what the Dockerfile sets. As in Docker, another entrypoint also removes the default arguments.
 func settings(entrypoint string) v1.Config {
-	return v1.Config{
-		Entrypoint:   strings.Fields(entrypoint),
+	config := v1.Config{
+		Entrypoint:   []string{"/weir"},
+		Cmd:          []string{"serve"},
 		Env:          []string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"},
 		User:         "65532:65532",
 		ExposedPorts: map[string]struct{}{"8080/tcp": {}, "8081/tcp": {}, "7946/tcp": {}, "7946/udp": {}, "7947/tcp": {}},
 	}
+	if entrypoint != "" {
+		config.Entrypoint = strings.Fields(entrypoint)
+		config.Cmd = nil
+	}
+	return config
 }
 
 // write writes one index with an image for each argument.
