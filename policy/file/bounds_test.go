@@ -46,6 +46,47 @@ func TestNestingAndAliasesAreBounded(t *testing.T) {
 	}
 }
 
+// nestedAliases returns fields in which each of some levels has twice as many values as the one before it.
+func nestedAliases(levels int) string {
+	text := "x-0: &a0 [a]\n"
+	for i := range levels {
+		text += fmt.Sprintf("x-%d: &a%[1]d [*a%d, *a%[2]d]\n", i+1, i)
+	}
+	return text
+}
+
+// expectNoExpansion fails if read allocates so often that it must have expanded the aliases of [nestedAliases].
+func expectNoExpansion(t *testing.T, what string, read func()) {
+	t.Helper()
+	if allocations := testing.AllocsPerRun(1, read); allocations > 10_000 {
+		t.Errorf("%s allocates %.0f times", what, allocations)
+	}
+}
+
+func TestFileWithTooManyValuesIsRefusedBeforeItIsExpanded(t *testing.T) {
+	const tooMany = ": the file has too many values, alone or with the others of its directory; shorten it, or use fewer aliases"
+	source := []byte(nestedAliases(40))
+	expectNoExpansion(t, "a policy", func() {
+		_, _, err := file.Parse("p", source)
+		expectText(t, "a policy", fmt.Sprint(err), "p:19"+tooMany)
+	})
+	expectNoExpansion(t, "a domain", func() {
+		_, _, err := file.ParseDomains(new(policy.Policy), map[string][]byte{"a": source, "b": source})
+		expectText(t, "a domain", fmt.Sprint(err), "a:19"+tooMany)
+	})
+}
+
+func TestKindOfAFileIsFoundWithoutExpandingIt(t *testing.T) {
+	for fields, want := range map[string]bool{"'domain': version\n": true, "'version': 1\ndomain: shop\n": false} {
+		source := []byte(fields + nestedAliases(16))
+		expectNoExpansion(t, fields, func() {
+			if got := file.IsDomain(source); got != want {
+				t.Errorf("IsDomain is %t for %q", got, fields)
+			}
+		})
+	}
+}
+
 func TestOnlyShownErrorsSearchForABucket(t *testing.T) {
 	var buckets, routes strings.Builder
 	for i := range 100 {

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"go.yaml.in/yaml/v3"
 )
 
 // These constants bound a directory of domains, because links can make a small directory appear endless.
@@ -69,9 +71,13 @@ func IsDomain(source []byte) bool {
 	case !strings.Contains(lines, "domain") && !strings.Contains(lines, "descriptors") && !strings.Contains(lines, "\x00"):
 		return false
 	}
-	root := new(reader).domainDocument(source)
-	has := func(name string) bool {
-		return slices.ContainsFunc(root.values, func(v *value) bool { return v.key == name })
+	document := new(reader).parseDomain(source)
+	if document == nil || document.Content[0].Kind != yaml.MappingNode {
+		return false
 	}
-	return root != nil && !has("version") && slices.ContainsFunc(domainFields, has)
+	names := make(map[string]bool)
+	for field := range slices.Chunk(document.Content[0].Content, 2) {
+		names[field[0].Value] = true
+	}
+	return !names["version"] && slices.ContainsFunc(domainFields, func(name string) bool { return names[name] })
 }

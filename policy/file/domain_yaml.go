@@ -10,11 +10,20 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// domainDocument returns the first document of a domain's file, or nil after an error.
+// domainDocument returns the value of the first document of a domain's file, or nil after an error.
+func (r *reader) domainDocument(source []byte) *value {
+	document := r.parseDomain(source)
+	if document == nil {
+		return nil
+	}
+	return (&expander{reader: r}).root(document)
+}
+
+// parseDomain returns the first document of a domain's file, with its aliases not expanded. It returns nil after an error.
 //
 // Such a file may use all syntax that gopkg.in/yaml.v2 accepts, as in envoyproxy/ratelimit. Version 3 of the library accepts the
 // same syntax, but version 4 is stricter.
-func (r *reader) domainDocument(source []byte) *value {
+func (r *reader) parseDomain(source []byte) *yaml.Node {
 	if !r.fits(source) {
 		return nil
 	}
@@ -35,7 +44,7 @@ func (r *reader) domainDocument(source []byte) *value {
 	if decoder.Decode(&second) == nil && len(second.Content) > 0 && second.Content[0].Kind == yaml.MappingNode {
 		r.warn(second.Line, "only the first YAML document has an effect; move the others to their own files")
 	}
-	return (&expander{reader: r}).root(&first)
+	return &first
 }
 
 // scalar returns the meaning of a scalar in YAML 1.1. Dates remain text.

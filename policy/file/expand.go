@@ -29,6 +29,11 @@ type expander struct {
 
 // root returns the value of a document, or nil after an error.
 func (e *expander) root(document *yaml.Node) *value {
+	if t := tallyOf(document, e.used.values); t.exceeded() { // Expanding would take far longer to reach the bound.
+		e.used.values = t.values
+		e.addError(t.line, tooManyValues)
+		return nil
+	}
 	before := len(e.errors)
 	if root := e.expand(document.Content[0]); len(e.errors) == before {
 		return root
@@ -38,7 +43,7 @@ func (e *expander) root(document *yaml.Node) *value {
 
 // admits counts a node against the bounds, and reports whether the expansion may go on.
 func (e *expander) admits(n *yaml.Node, line int) bool {
-	switch e.used.values += 1 + len(n.Value)/valueBytes; {
+	switch e.used.values += weightOf(n); {
 	case e.stopped:
 	case e.used.exceeded():
 		e.addError(line, tooManyValues)
