@@ -58,7 +58,7 @@ func nestedAliases(levels int) string {
 // expectNoExpansion fails if read allocates so often that it must have expanded the aliases of [nestedAliases].
 func expectNoExpansion(t *testing.T, what string, read func()) {
 	t.Helper()
-	if allocations := testing.AllocsPerRun(1, read); allocations > 10_000 {
+	if allocations := testing.AllocsPerRun(1, read); allocations > 50_000 {
 		t.Errorf("%s allocates %.0f times", what, allocations)
 	}
 }

@@ -27,6 +27,14 @@ type expander struct {
 	stopped bool // stopped is true once a bound is exceeded or an anchor contains itself. No further node is expanded then.
 }
 
+// expandPolicy returns the value of a policy's document. It returns nil after an error, or if the document is nil.
+func (r *reader) expandPolicy(document *yaml.Node) *value {
+	if document == nil {
+		return nil
+	}
+	return (&expander{reader: r, isPolicy: true}).root(document)
+}
+
 // root returns the value of a document, or nil after an error.
 func (e *expander) root(document *yaml.Node) *value {
 	if t := tallyOf(document, e.used.values); t.exceeded() { // Expanding would take far longer to reach the bound.

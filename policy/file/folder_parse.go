@@ -45,6 +45,7 @@ func LoadPath(path string, check Check) (loaded Loaded, err error) {
 // unavailable. Parse fails only if there is no valid version of default.yaml.
 func (f Folder) Parse(inForce *policy.Policy, check Check) (Loaded, error) {
 	parser := folderParser{Folder: f, check: check, lastVersions: sourcesOf(inForce)}
+	parser.refuseLargest()
 	loaded, err := parser.parseWith(f.entry(policy.DefaultNamespace))
 	if err == nil || inForce == nil {
 		return loaded, err
@@ -92,8 +93,8 @@ func (f Folder) isGone(namespace string) bool {
 	return !exists
 }
 
-// ParseEdit returns the policy in force with the file of one namespace replaced or added, and the warnings about that file.
-// It fails if a node would refuse the edit. The name of the file appears in messages only.
+// ParseEdit returns the policy in force with the file of one namespace replaced or added, and the warnings about that file and
+// about those that it displaces. It fails if a node would refuse the edit. The name of the file appears in messages only.
 func ParseEdit(inForce *policy.Policy, namespace, file string, source []byte, check Check) (*policy.Policy, []Problem, error) {
 	f := NewFolder(nil)
 	for ns := range inForce.Namespaces() {
@@ -109,7 +110,8 @@ func ParseEdit(inForce *policy.Policy, namespace, file string, source []byte, ch
 	if i := slices.IndexFunc(loaded.Refused, func(r Refusal) bool { return r.Namespace == namespace }); i >= 0 {
 		return nil, nil, loaded.Refused[i].Err
 	}
-	return loaded.Policy, slices.DeleteFunc(loaded.Warnings, func(w Problem) bool { return w.File != file }), nil
+	warnings := slices.DeleteFunc(loaded.Warnings, func(w Problem) bool { return w.File != file })
+	return loaded.Policy, append(warnings, loaded.Refused.Displaced()...), nil
 }
 
 // folderParser parses the files of a folder.

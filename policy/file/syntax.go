@@ -5,11 +5,26 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"go.yaml.in/yaml/v3"
+
 	"weir/internal/yamlsyntax"
 )
 
-// document returns the only document of a policy, or nil after an error.
-func (r *reader) document(source string) *value {
+// parse returns the only document of a policy, with its aliases not expanded, or nil after an error. It also returns the text,
+// unless the file is too large or cannot be decoded.
+func (r *reader) parse(source []byte) (document *yaml.Node, text string) {
+	if !r.fits(source) {
+		return nil, ""
+	}
+	text, ok := r.decodeText(source)
+	if !ok {
+		return nil, ""
+	}
+	return r.document(text), text
+}
+
+// document returns the only document of a policy's text, or nil after an error.
+func (r *reader) document(source string) *yaml.Node {
 	t := translator{reader: r, rest: source, line: 1}
 	if !t.translate() {
 		return nil
@@ -24,7 +39,7 @@ func (r *reader) document(source string) *value {
 		r.addError(documents[1].Line, "a second YAML document begins here; write one document")
 	default:
 		if t.restore(documents[0]); len(r.errors) == 0 {
-			return (&expander{reader: r, isPolicy: true}).root(documents[0])
+			return documents[0]
 		}
 	}
 	return nil
