@@ -183,7 +183,7 @@ func (p *folderParser) choose(namespace string, defaults *reader, loaded *Loaded
 	present := p.entry(namespace)
 	r, problem := p.readNamespace(namespace, present, defaults)
 	if problem == nil {
-		loaded.Warnings = append(loaded.Warnings, r.warnings...)
+		loaded.Warnings = append(loaded.Warnings, firstWarnings(r.warnings)...)
 		return policy.File{Content: r.policy, Source: present.source}, nil
 	}
 	if _, isInForce := p.lastVersions[namespace]; !isInForce {
@@ -210,7 +210,24 @@ func (p *folderParser) readNamespace(namespace string, e entry, defaults *reader
 			e.path, taken, DefaultFile)
 	}
 	shareable := func() (map[string]*policy.Bucket, error) { return defaults.buckets, nil }
-	return p.read(origin{file: e.path, namespace: namespace, defaults: shareable}, e)
+	r, err := p.read(origin{file: e.path, namespace: namespace, defaults: shareable}, e)
+	if list, isList := err.(Errors); isList {
+		return nil, errors.New(list.Error()) // The message shows only the first errors, and each file may have thousands.
+	}
+	return r, err
+}
+
+// maxFileWarnings is how many warnings of one namespace's file a folder keeps.
+const maxFileWarnings = 100
+
+// firstWarnings returns the first warnings of a file, and one that counts the others.
+func firstWarnings(all []Problem) []Problem {
+	if len(all) <= maxFileWarnings {
+		return all
+	}
+	rest := all[maxFileWarnings]
+	rest.Text = fmt.Sprintf("and %d more from here on, which weir policy check lists for this file alone", len(all)-maxFileWarnings)
+	return append(all[:maxFileWarnings], rest)
 }
 
 // read reads one file, and returns its reader if the file is valid and the node accepts it.

@@ -217,3 +217,22 @@ func TestToolsSayIfAFolderWouldRefuseOneFile(t *testing.T) {
 		expectText(t, c.name, strings.ReplaceAll(fmt.Sprint(warnings, " ", err), dir+string(filepath.Separator), ""), c.want)
 	}
 }
+
+func TestFolderKeepsOnlyTheFirstProblemsOfEachFile(t *testing.T) {
+	var mistaken, doubtful strings.Builder
+	for i := range 103 {
+		fmt.Fprintf(&mistaken, "unknown%d: 1\n", i)
+		fmt.Fprintf(&doubtful, "  user%d$id: {limit: 1, window: 1s}\n", i)
+	}
+	files := applications.With("blog", "version: 1\n"+mistaken.String()).With("shop", "version: 1\nbuckets:\n"+doubtful.String())
+	loaded, err := files.Folder().Parse(nil, nil)
+	must(t, err)
+
+	_, _, alone := file.Parse("blog.yaml", []byte(files["blog"]))
+	expectText(t, "the refusal", loaded.Refused[0].Err.Error(), alone.Error())
+	if list, isList := errors.AsType[file.Errors](loaded.Refused[0].Err); isList {
+		t.Errorf("the refusal holds %d errors", len(list))
+	}
+	expectText(t, "the warnings after the first 100", fmt.Sprint(loaded.Warnings[100:]),
+		"[shop.yaml:103: and 3 more from here on, which weir policy check lists for this file alone]")
+}
