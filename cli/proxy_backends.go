@@ -16,7 +16,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
-	"go.yaml.in/yaml/v3"
 	"golang.org/x/net/netutil"
 
 	weir "weir/clients/go"
@@ -93,20 +92,12 @@ func requireFallback(rules *policy.Policy) error {
 	return nil
 }
 
-// fieldsOfForwardAuth returns the fields for forward auth that the policy sets. It reads the source, because the parsed policy
-// has defaults for missing fields.
+// fieldsOfForwardAuth returns the fields for forward auth that the policy sets.
 func fieldsOfForwardAuth(rules *policy.Policy) (fields []string) {
-	var set struct {
-		ForwardAuth any            `yaml:"forward_auth"`
-		ClientIP    map[string]any `yaml:"client_ip"`
-	}
-	_ = yaml.Unmarshal(rules.Source(), &set) // it has been parsed before
-	if set.ForwardAuth != nil {
-		fields = append(fields, "forward_auth")
-	}
-	for _, name := range []string{"header", "trusted_hops"} {
-		if set.ClientIP[name] != nil {
-			fields = append(fields, "client_ip."+name)
+	written := file.WrittenFields(rules.Source())
+	for _, name := range []string{"forward_auth", "client_ip.header", "client_ip.trusted_hops"} {
+		if written[name] {
+			fields = append(fields, name)
 		}
 	}
 	return fields

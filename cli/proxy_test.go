@@ -383,6 +383,19 @@ func TestProxyWarnsOfFieldsForForwardAuth(t *testing.T) {
 	}
 }
 
+// The decoder of package yaml compares each name with all others, and gives up if one is repeated.
+func TestFieldsForForwardAuthAreReadAsInThePolicy(t *testing.T) {
+	t.Parallel()
+	for fields, want := range map[string]string{
+		"x-a: 1\nx-a: 1\nclient_ip: {trusted_hops: 2}":        "client_ip.trusted_hops",
+		"x-a: &a {header: x-real-ip}\nclient_ip: {<<: *a}":    "client_ip.header",
+		"client_ip: {trusted_hops:2}":                         "client_ip.trusted_hops",
+		"forward_auth: null\nclient_ip: {trusted_hops: null}": "",
+	} {
+		same(t, fields, strings.Join(fieldsOfForwardAuth(nodetest.ParsePolicy(t, proxyPolicy+fields)), ", "), want)
+	}
+}
+
 func TestProxyWarnsOfExposedHTTP2(t *testing.T) {
 	t.Parallel()
 	for flags, want := range map[string]bool{
