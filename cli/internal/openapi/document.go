@@ -23,6 +23,7 @@ const (
 	maxOperations = 100_000
 	maxSegments   = 2_000_000 // maxSegments bounds the path segments of all operations on all their servers.
 	maxPath       = 2048      // maxPath bounds the bytes of a path, a reference or a server's URL.
+	maxURLBytes   = maxSize   // maxURLBytes bounds the URLs of all lists of servers, which aliases and references can repeat.
 	maxReferences = 8         // maxReferences bounds a chain of references.
 )
 
@@ -46,6 +47,7 @@ type Document struct {
 	gaps       []string    // gaps describes each part that was not examined, and why.
 	relative   []string    // relative has the first servers whose URLs are relative to that of the document.
 	unresolved string      // unresolved is the first unresolved reference that may hide the pattern of a parameter.
+	urlBytes   int         // urlBytes is the length of the servers' URLs that have been read, with the values of their variables.
 }
 
 // operation is one method on one path of an API.
@@ -103,6 +105,9 @@ func parse(text []byte) (*Document, error) {
 		if isPath(path) {
 			d.addUnread(d.spellOut(root, path), bases, azurePaths)
 		}
+	}
+	if d.urlBytes > maxURLBytes {
+		return nil, fmt.Errorf("the servers of all operations have more than %d MiB of URLs; list them once, at the top", maxURLBytes>>20)
 	}
 	if segmentsIn(d.operations)+segmentsIn(d.unread) > maxSegments {
 		const text = "the paths of all operations on all servers have more than %s segments; leave out some servers"

@@ -15,6 +15,9 @@ var placeholder = regexp.MustCompile(`\{[^{}/]*\}`)
 
 // basesOf returns the paths of the servers of a document, a path or an operation. Without servers it returns inherited.
 func (d *Document) basesOf(owner object, inherited []string) (bases []string) {
+	if d.urlBytes > maxURLBytes { // The document will be refused.
+		return inherited
+	}
 	var urls []string
 	for _, server := range as[[]any](owner["servers"]) {
 		urls = append(urls, urlsOf(as[object](server))...)
@@ -25,6 +28,7 @@ func (d *Document) basesOf(owner object, inherited []string) (bases []string) {
 		}
 	}
 	for _, url := range urls {
+		d.urlBytes += len(url)
 		if isRelative(url) && len(d.relative) < maxServers && !slices.Contains(d.relative, url) {
 			d.relative = append(d.relative, url)
 		}

@@ -62,3 +62,21 @@ func TestParseRefusesWhatWouldFillTheMemory(t *testing.T) {
 		same(t, name, fmt.Sprint(err), c.want)
 	}
 }
+
+func TestRepeatedServersAreReadOnlyUpToTheirBound(t *testing.T) {
+	servers := "&s {url: /" + strings.Repeat("a", maxPath-1) + "}" + strings.Repeat(", *s", maxServers-1)
+	parseWith := func(operations int) (err error) {
+		var paths strings.Builder
+		for i := range operations {
+			fmt.Fprintf(&paths, "/%d: *item, ", i)
+		}
+		_, err = parse([]byte(v3 + "x-item: &item {get: {servers: [" + servers + "]}}\npaths: {" + paths.String() + "}"))
+		return err
+	}
+	const refusal = "the servers of all operations have more than 32 MiB of URLs; list them once, at the top"
+	same(t, "at the bound", fmt.Sprint(parseWith(256)), "<nil>")
+	same(t, "beyond it", fmt.Sprint(parseWith(257)), refusal)
+
+	full := Document{urlBytes: maxURLBytes + 1}
+	same(t, "further servers", fmt.Sprint(full.basesOf(object{"servers": []any{object{"url": "/v2"}}}, []string{"/v1"})), "[/v1]")
+}
