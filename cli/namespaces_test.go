@@ -268,3 +268,15 @@ func TestShowAsksTheNodeOfTheEnvironmentOnlyForANamespace(t *testing.T) {
 	t.Setenv("WEIR_POLICY", writeFolder(t, map[string]string{"shop.yaml": "version: 1\n"}))
 	expect(t, exitOK, "version: 1\n", "", "policy", "show", "--namespace", "shop")
 }
+
+func TestPreviewWarnsIfAliasesWouldDisplaceAnotherNamespace(t *testing.T) {
+	t.Parallel()
+	copies := func(times int) string { // Each alias copies 1,024 values.
+		return "x-text: &text " + strings.Repeat("a", 1023*16) + "\nx-copies: [" + strings.Repeat("*text, ", times) + "]\n"
+	}
+	c := startFolder(t, map[string]string{"blog.yaml": "version: 1\n" + copies(1000)})
+	edited := writeFolder(t, map[string]string{"default.yaml": sharedQuota + copies(600), "shop.yaml": shopLimits + copies(600)})
+	said := inFolder(edited, "policy preview --admin "+c.Nodes[0].Self().Admin+" --namespace shop DIR/shop.yaml")
+	same(t, "the warning", linesWith(said, "blog.yaml"), "warning: nodes would refuse blog.yaml: aliases copy 1,024,000 values in this file, "+
+		"and 2,252,800 in its folder, which may have 2,097,152; use fewer aliases or smaller anchors, or run a further cluster\n")
+}
