@@ -277,6 +277,7 @@ func TestPreviewWarnsIfAliasesWouldDisplaceAnotherNamespace(t *testing.T) {
 	c := startFolder(t, map[string]string{"blog.yaml": "version: 1\n" + copies(1000)})
 	edited := writeFolder(t, map[string]string{"default.yaml": sharedQuota + copies(600), "shop.yaml": shopLimits + copies(600)})
 	said := inFolder(edited, "policy preview --admin "+c.Nodes[0].Self().Admin+" --namespace shop DIR/shop.yaml")
-	same(t, "the warning", linesWith(said, "blog.yaml"), "warning: nodes would refuse blog.yaml: aliases copy 1,024,000 values in this file, "+
+	same(t, "the warning", linesWith(said, "blog.yaml"), "warning: nodes would refuse blog.yaml: "+
+		"aliases and merge keys copy 1,024,000 values in this file, "+
 		"and 2,252,800 in its folder, which may have 2,097,152; use fewer aliases or smaller anchors, or run a further cluster\n")
 }

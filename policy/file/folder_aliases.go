@@ -13,7 +13,7 @@ import (
 	"weir/policy"
 )
 
-// maxFolderCopies is how many values the aliases of a folder's files may copy together. Any two valid files fit.
+// maxFolderCopies is how many values the aliases and merge keys of a folder's files may copy together. Any two valid files fit.
 const maxFolderCopies = 2 * maxValues
 
 // tooManyCopies is the error of a file whose aliases do not fit into its folder.
@@ -24,7 +24,7 @@ type tooManyCopies struct {
 
 // Error names the bound and the remedy.
 func (e tooManyCopies) Error() string {
-	return fmt.Sprintf("%s: aliases copy %s values in this file, and %s in its folder, which may have %s; "+
+	return fmt.Sprintf("%s: aliases and merge keys copy %s values in this file, and %s in its folder, which may have %s; "+
 		"use fewer aliases or smaller anchors, or run a further cluster",
 		e.path, english.Number(int64(e.own)), english.Number(int64(e.total)), english.Number(maxFolderCopies))
 }
@@ -54,9 +54,10 @@ func (p *folderParser) refuseLargest() {
 	}
 }
 
-// copiesIn returns how many values the aliases of a policy copy when it is read.
+// copiesIn returns how many values the aliases and merge keys of a policy copy when it is read.
 func copiesIn(source []byte) int {
-	if !bytes.Contains(source, []byte("&")) { // The file has no anchor, so it need not be parsed twice.
+	mayCopy := bytes.Contains(source, []byte("&")) || bytes.Contains(source, []byte("<<"))
+	if !mayCopy { // Most files need not be parsed twice.
 		return 0
 	}
 	copies := countCopies(source)
@@ -78,7 +79,7 @@ func countCopies(source []byte) int {
 	if t.exceeded() {
 		return 0
 	}
-	return t.copies
+	return min(t.aliased+t.merged, maxValues) // The expander never does more for one file.
 }
 
 // Displaced returns a warning for each file that is refused because the aliases of its folder copy too much. An edit of another

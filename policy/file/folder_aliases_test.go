@@ -21,8 +21,8 @@ var fullFolder = applications.With("blog", copying(30, 700)).With("shop", copyin
 const (
 	allOfFullFolder = allApplications + " wiki/user=5"
 	withoutShop     = "monthly=100 blog/user=30 wiki/user=6 shop=unavailable"
-	shopCopiesMost  = "shop.yaml: aliases copy 1,024,000 values in this file, and 2,098,176 in its folder, which may have 2,097,152; " +
-		"use fewer aliases or smaller anchors, or run a further cluster"
+	shopCopiesMost  = "shop.yaml: aliases and merge keys copy 1,024,000 values in this file, and 2,098,176 in its folder, " +
+		"which may have 2,097,152; use fewer aliases or smaller anchors, or run a further cluster"
 )
 
 func TestFileThatCopiesMostIsRefusedIfTheFolderCopiesTooMuch(t *testing.T) {

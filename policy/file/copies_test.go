@@ -31,11 +31,28 @@ buckets:
 	if _, _, err := Parse("shop.yaml", source); err != nil {
 		t.Fatal(err)
 	}
-	const copies = 31 + 100*41 + 200*4 // These are the copies in x-bucket, in the buckets and in the routes.
+	const copies = 31 + 100*(41+5) + 200*4 // These are the copies in x-bucket, in the buckets and in the routes.
 	if got := copiesIn(source); got != copies {
 		t.Errorf("its aliases copy %d values, want %d", got, copies)
 	}
 	if fit := maxFolderCopies / copies; fit < MaxFolderFiles {
 		t.Errorf("only %d such files fit into a folder", fit)
+	}
+}
+
+func TestCopiesOfAliasesAndMergeKeys(t *testing.T) {
+	for source, want := range map[string]int{
+		"a: [b, c] # & <<":                             0,
+		"a: &a [b, c]\nd: [*a, *a]":                    6,
+		"a: &a " + strings.Repeat("b", 32) + "\nc: *a": 3,
+		"a: &a {b: 1, c: 2}\nd: {<<: *a}":              5 + 2,
+		"a: &a {b: 1}\nd: {<<: [*a, *a], b: 2}":        6 + 2,
+		"a: {<<: {<<: {b: 1, c: 2}, d: 3}}":            2 + 3,
+		"a: &a {<<: {b: 1}}\nc: *a":                    1 + 5 + 1,
+		"a: &a [*a]":                                   0,
+	} {
+		if got := copiesIn([]byte(source)); got != want {
+			t.Errorf("%q copies %d values, want %d", source, got, want)
+		}
 	}
 }
