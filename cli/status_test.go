@@ -57,7 +57,7 @@ func TestStatusShowsMembersAndTheirProblems(t *testing.T) {
 		nodetest.Eventually(t, "nothing moves", quiet)
 		stats := one.Cluster().Stats()
 		const idle = "No request was decided in the last minute, not counting the last 5 seconds\n"
-		const goingBack = "\nDowngrade: Can go back to release 0.22, with the flags and policy fields that it knows\n"
+		const goingBack = "\nDowngrade: Can go back to release 0.23, with the flags and policy fields that it knows\n"
 		const age = "The policy has not changed since the start at 2026-01-01 00:00:00 UTC\n"
 		moves := fmt.Sprintf("\nReplication lag 0.000s; partitions moving 0, given %d, taken %d\n", stats.HandedOver.Load(), stats.TakenOver.Load())
 		expect(t, status, "Cluster test, as one sees it\n\n"+rows()+moves+idle+age+"\n"+note+goingBack, "", "status", "--admin", "http://"+one.Self().Admin)

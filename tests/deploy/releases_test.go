@@ -21,7 +21,7 @@ import (
 //
 //	go test -run ValuesOfRelease -record
 const (
-	released         = testdata + "releases/5e3b97e/"
+	released         = testdata + "releases/5dd9810/"
 	releasedDefaults = released + "values.yaml"
 )
 

@@ -5,8 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
-	"syscall"
 	"testing"
 
 	"weir/tests/kit/effort"
@@ -47,6 +47,23 @@ var estimatedSamples = []struct {
 	{sample{"allowances/cooldown", `"subject":{"email":"ann@example.com"}`, ""}, 1, "0"},
 }
 
+// creditedSamples has the keys that have given units back, which FILE.estimates stores from 0.23 on. Each of the steps is the
+// further fields of one request.
+var creditedSamples = []struct {
+	fields    string
+	steps     []string
+	remaining string
+}{
+	{`"buckets":["login"],"params":{"id":"refunded"}`, []string{"", "", "", `,"action":"refund"`}, "3"},
+	{`"buckets":["month"],"params":{"id":"reset"}`, []string{"", "", "", `,"action":"reset"`, ""}, "49"},
+	{`"buckets":["tokens"],"params":{"id":"debtor"}`, []string{`,"action":"charge","cost":5000`, `,"action":"refund","cost":4300`}, "300"},
+	// These 20 units are too many for the key's first cells, so they also pin the layout of the further ones.
+	{
+		`"buckets":["fixed"],"params":{"id":"debtor"}`,
+		slices.Concat(slices.Repeat([]string{`,"action":"charge"`}, 20), slices.Repeat([]string{`,"action":"refund"`}, 16)), "3",
+	},
+}
+
 func TestFilesOfReleasesKeepEstimates(t *testing.T) {
 	effort.Long(t)
 	t.Parallel()
@@ -59,20 +76,23 @@ func TestFilesOfReleasesKeepEstimates(t *testing.T) {
 			if *record == release {
 				s.recordEstimates(t, data)
 			}
-			start := func(suffixes ...string) (admin string) {
-				snapshot := filepath.Join(t.TempDir(), "snapshot")
-				copySuffixes(t, data, snapshot, suffixes...)
-				return s.startOn(t, snapshot, estimatesPolicy)
-			}
-			admin := start("", ".changes", ".estimates")
-			withoutEstimates := start("", ".changes")
+			admin := s.startOn(t, installCopy(t, data, "", ".changes", ".estimates"), estimatesPolicy)
+			withoutEstimates := s.startOn(t, installCopy(t, data, "", ".changes"), estimatesPolicy)
 			for _, e := range estimatedSamples {
 				same(t, e.path+" "+e.fields, remainingOf(t, admin, e.sample), e.remaining)
 				same(t, "only FILE.estimates has the units of "+e.fields, remainingOf(t, withoutEstimates, e.sample) != e.remaining, true)
 			}
+			if !s.credits {
+				return
+			}
+			for _, c := range creditedSamples {
+				same(t, c.fields, remainingOf(t, admin, sample{"decide", c.fields, ""}), c.remaining)
+			}
 		})
 	}
 }
+
+var remainingField = regexp.MustCompile(`"remaining":(\d+)`)
 
 // remainingOf returns the units that the only count of a sample has left.
 func remainingOf(t *testing.T, admin string, s sample) string {
@@ -81,7 +101,7 @@ func remainingOf(t *testing.T, admin string, s sample) string {
 		s.fields += `,"operation":"` + operation + `"`
 	}
 	answer := postFields(t, admin, "inspect", s.fields)
-	found := regexp.MustCompile(`"remaining":(\d+)`).FindStringSubmatch(answer)
+	found := remainingField.FindStringSubmatch(answer)
 	if found == nil {
 		t.Fatalf("%s has no count", answer)
 	}
@@ -97,6 +117,11 @@ func (s stored) recordEstimates(t *testing.T, data string) {
 		for _, e := range estimatedSamples {
 			for range e.times {
 				postFields(t, n.api, e.path, e.fields+e.spend)
+			}
+		}
+		for _, c := range creditedSamples {
+			for _, step := range c.steps {
+				postFields(t, n.api, "decide", c.fields+step)
 			}
 		}
 	})
@@ -188,11 +213,7 @@ func newSmallNode(t *testing.T) *smallNode {
 
 // run starts a binary, calls use, and stops the binary cleanly.
 func (n *smallNode) run(binary string, use func(*nodetest.Process)) {
-	node := nodetest.RunLine(n.t, nil, append([]string{binary}, n.flags...)...)
-	node.AwaitReady()
-	use(node)
-	same(n.t, "signal", node.Cmd.Process.Signal(syscall.SIGTERM), nil)
-	same(n.t, "exit status", node.Wait(), 0)
+	runAndStop(n.t, binary, n.flags, use)
 }
 
 // logins sends requests for one key of the bucket login, and returns how many have passed.

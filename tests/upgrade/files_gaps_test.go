@@ -44,6 +44,24 @@ func TestFilesOfReleasesKeepGapsInUsage(t *testing.T) {
 	}
 }
 
+// From 0.23 on a node records a provisional gap while the name of a customer waits. That gap counts once the node has crashed.
+func TestFilesOfReleasesKeepGapsOfCrashes(t *testing.T) {
+	effort.Long(t)
+	t.Parallel()
+	for release, s := range storedBy {
+		if !s.losses {
+			continue
+		}
+		t.Run(release, func(t *testing.T) {
+			data := filepath.Join("../testdata/releases", release+".crash.snapshot")
+			if *record == release {
+				s.recordCrash(t, data)
+			}
+			expectGap(t, s.startMember(t, data))
+		})
+	}
+}
+
 // expectGap checks that the running period lacks a customer, whose count is there.
 func expectGap(t *testing.T, admin string) {
 	t.Helper()
@@ -63,17 +81,39 @@ func expectGap(t *testing.T, admin string) {
 	same(t, "the customer that was left out", fmt.Sprint(read("param=org=late").Usage), "[{1}]")
 }
 
-// recordGap fills the names of the binary with refunded strangers, and stops it while the name of a customer waits.
-// The binary may remove the strangers first. It then rightly lists the customer, and you must record again.
+// recordGap stops the binary while the name of a customer waits.
 func (s stored) recordGap(t *testing.T, data string) {
-	dir, net := s.files(t, "2d"), nodetest.NewLoopback(t)
-	api, admin := net.At(1, 8080), net.At(1, 8081)
-	putFile(t, dir+"/policy.yaml", memberPolicy)
-	flags := net.Flags(1, "--name", "one", "--snapshot", dir+"/one", "--policy", dir+"/policy.yaml", "--secret-file", dir+"/secret")
-	decide := func(org, fields string) string {
-		return postFields(t, api, "decide", `"buckets":["monthly"],"params":{"org":"`+org+`"}`+fields)
+	n := s.newRecorder(t)
+	node := n.startWithWaitingName()
+	if err := node.Cmd.Process.Signal(syscall.SIGTERM); err != nil || node.Wait() != 0 {
+		t.Fatal("the node did not stop cleanly:", err)
 	}
-	node := nodetest.Run(t, nil, append(flags, "--max-buckets", "100")...)
+	s.copyFiles(t, n.snapshot, data+".snapshot")
+	n.run(func() { putFile(t, data+".backup", fetch(t, http.MethodGet, n.admin, "backup")) })
+}
+
+// recordCrash kills the binary while the name of a customer waits.
+func (s stored) recordCrash(t *testing.T, data string) {
+	n := s.newRecorder(t)
+	putFile(t, n.snapshot+".changes.damaged", "") // A node with a bad file removes no stranger, so the name keeps waiting.
+	node := n.startWithWaitingName()
+	nodetest.Eventually(t, "the node has saved the provisional gap", func() bool {
+		return strings.Contains(nodetest.ReadFile(t, n.snapshot+".records"), "unless run")
+	})
+	same(t, "kill", node.Cmd.Process.Kill(), nil)
+	node.Wait()
+	s.copyFiles(t, n.snapshot, data)
+}
+
+// startWithWaitingName starts the binary, fills its names with refunded strangers, and has it count a further customer.
+// The binary may remove the strangers first. It then rightly lists the customer, and you must record again.
+func (n *recorder) startWithWaitingName() *nodetest.Process {
+	t := n.t
+	putFile(t, n.policy, memberPolicy)
+	decide := func(org, fields string) string {
+		return postFields(t, n.api, "decide", `"buckets":["monthly"],"params":{"org":"`+org+`"}`+fields)
+	}
+	node := nodetest.Run(t, nil, append(n.flags, "--max-buckets", "100")...)
 	node.AwaitReady()
 	time.Sleep(15 * time.Second) // a node that has just opened its partitions would keep the name beyond the bound
 	decide("early", "")
@@ -85,13 +125,8 @@ func (s stored) recordGap(t *testing.T, data string) {
 			decide(fmt.Sprint(strangers), "")
 			decide(fmt.Sprint(strangers), `,"action":"refund","undo":["monthly"]`)
 		}
-		return strings.Contains(fetch(t, http.MethodGet, admin, "usage"), "no further names")
+		return strings.Contains(fetch(t, http.MethodGet, n.admin, "usage"), "no further names")
 	})
 	nodetest.Eventually(t, "the last customer is counted", func() bool { return !strings.Contains(decide("late", ""), `"degraded":true`) })
-	if err := node.Cmd.Process.Signal(syscall.SIGTERM); err != nil || node.Wait() != 0 {
-		t.Fatal("the node did not stop cleanly:", err)
-	}
-	s.copyFiles(t, dir+"/one", data+".snapshot")
-	nodetest.Run(t, nil, flags...).AwaitReady()
-	putFile(t, data+".backup", fetch(t, http.MethodGet, admin, "backup"))
+	return node
 }

@@ -44,21 +44,24 @@ func TestSnapshotsOfReleasesKeepMembersAndAuthors(t *testing.T) {
 
 // startMember runs a current node on a copy of the files, at the time of the snapshot. It returns the admin address.
 func (s stored) startMember(t *testing.T, data string) string {
-	snapshot := filepath.Join(t.TempDir(), "snapshot")
-	s.copyFiles(t, data, snapshot)
-	return s.startOn(t, snapshot, memberPolicy)
+	return s.startOn(t, installCopy(t, data, s.suffixes()...), memberPolicy)
 }
 
 // startOn runs a current node on a snapshot and the files beside it, at the time of the snapshot. It returns the admin address.
 func (s stored) startOn(t *testing.T, snapshot, policy string) string {
+	return nodetest.Start(t, 1, nodetest.ParsePolicy(t, policy), nil, s.resume(t, snapshot)).Nodes[0].Self().Admin
+}
+
+// resume returns the settings of the node "one" that has written a snapshot, with a clock that stands at the time of that snapshot.
+func (s stored) resume(t *testing.T, snapshot string) func(*daemon.Config) {
 	const wallClockAt = 36 // see package snapshot
 	saved := binary.BigEndian.Uint64([]byte(nodetest.ReadFile(t, snapshot)[wallClockAt:]))
-	return nodetest.Start(t, 1, nodetest.ParsePolicy(t, policy), nil, func(c *daemon.Config) {
+	return func(c *daemon.Config) {
 		c.Name = "one"
 		c.Snapshot = snapshot
 		c.Credentials.Secret = s.files(t, "2d") + "/secret"
 		c.Now = func() time.Time { return time.Unix(0, int64(saved)) }
-	}).Nodes[0].Self().Admin
+	}
 }
 
 // authorsOf returns the author of each override of an organisation, and whether it is verified.
@@ -105,6 +108,13 @@ func (s stored) recordMember(t *testing.T, data string) {
 		node.Wait()
 	}
 	s.copyFiles(t, dir+"/one", data)
+}
+
+// installCopy copies recorded files into a new directory, and returns the path of their snapshot there.
+func installCopy(t *testing.T, data string, suffixes ...string) string {
+	snapshot := filepath.Join(t.TempDir(), "snapshot")
+	copySuffixes(t, data, snapshot, suffixes...)
+	return snapshot
 }
 
 // copyFiles copies a snapshot with the files that belong to it.

@@ -32,6 +32,8 @@ import (
 // To add a release, run this in the first half of a minute, because some samples have a period of a minute:
 //
 //	WEIR_TEST_PROGRAM=/path/to/its/weir go test ./tests/upgrade -run OfReleases -record COMMIT
+//
+// The test of backups may run before its file is written, so judge by a second run without -record.
 var record = flag.String("record", "", "write the test data of this release")
 
 // stored is the state that a release has saved.
@@ -53,6 +55,11 @@ type stored struct {
 	roll      bool // the release saves the names of the members, and whether an author is verified
 	gaps      bool // the release records that a list of usage lacks customers
 	estimates bool // the release saves FILE.estimates
+
+	credits    bool // FILE.estimates also has refunds and resets
+	namespaces bool // the release serves a folder of policies
+	notices    bool // the release saves FILE.notices
+	losses     bool // the release records lost records, replaced quotas, and the gap that a crash would leave
 }
 
 // sample is a request. The release got it with the further fields in spend.
@@ -179,6 +186,11 @@ var storedBy = forAllReleases(map[string]stored{
 		format: 3, buckets: fifthBuckets, routes: `, "POST /parts": [parts]`, domain: secondDomain, samples: fifthSamples, tallies: true,
 		overrides: fourthOverrides, changes: fifthChanges, lists: fifthLists, operations: fifthOperations, restored: restoredWithPace,
 		roll: true, gaps: true, estimates: true,
+	},
+	"5dd9810": {
+		format: 3, buckets: fifthBuckets, routes: `, "POST /parts": [parts]`, domain: secondDomain, samples: fifthSamples, tallies: true,
+		overrides: fourthOverrides, changes: fifthChanges, lists: fifthLists, operations: fifthOperations, restored: restoredWithPace,
+		roll: true, gaps: true, estimates: true, credits: true, namespaces: true, notices: true, losses: true,
 	},
 })
 
@@ -408,6 +420,38 @@ func (s stored) record(t *testing.T, data string) {
 	if s.tallies {
 		putFile(t, data+".receipts", strings.Join(receipts, "\n")+"\n")
 	}
+}
+
+// recorder is a lone node of the binary whose files are recorded. Its name is "one", and its files outlast its processes.
+type recorder struct {
+	t          *testing.T
+	api, admin string
+	// policy is the path at which the caller must put the policy's file or folder.
+	policy   string
+	snapshot string
+	flags    []string
+}
+
+func (s stored) newRecorder(t *testing.T, flags ...string) *recorder {
+	dir, net := s.files(t, "2d"), nodetest.NewLoopback(t)
+	n := &recorder{t: t, api: net.At(1, 8080), admin: net.At(1, 8081), policy: dir + "/limits", snapshot: dir + "/one"}
+	n.flags = net.Flags(1, "--name", "one", "--snapshot", n.snapshot, "--policy", n.policy, "--secret-file", dir+"/secret")
+	n.flags = append(n.flags, flags...)
+	return n
+}
+
+// run starts the binary, calls use, and stops the binary cleanly.
+func (n *recorder) run(use func()) {
+	runAndStop(n.t, nodetest.Program(n.t), n.flags, func(*nodetest.Process) { use() })
+}
+
+// runAndStop starts a node with a binary and flags, calls use, and stops the node cleanly.
+func runAndStop(t *testing.T, binary string, flags []string, use func(*nodetest.Process)) {
+	node := nodetest.RunLine(t, nil, append([]string{binary}, flags...)...)
+	node.AwaitReady()
+	use(node)
+	same(t, "signal", node.Cmd.Process.Signal(syscall.SIGTERM), nil)
+	same(t, "exit status", node.Wait(), 0)
 }
 
 // spendSamples sends the samples, and returns the receipts.

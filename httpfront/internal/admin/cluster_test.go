@@ -95,8 +95,8 @@ func TestClusterOfOne(t *testing.T) {
     }
   ],
   "rollback": {
-    "release": "5e3b97e",
-    "text": "Can go back to release 0.22, with the flags and policy fields that it knows"
+    "release": "5dd9810",
+    "text": "Can go back to release 0.23, with the flags and policy fields that it knows"
   }
 }
 `

@@ -9,6 +9,10 @@ image:
 # Required: the text of the policy, as with --set-file policy=limits.yaml.
 policy: ""
 
+# For several applications: the name of each of weir's namespaces with the text of its file, as with --set-file policies.shop=shop.yaml.
+# policy is then default.yaml, and may be just "version: 1". The first entry restarts the pods one at a time; further ones restart none.
+policies: {}
+
 # Remove one node at a time. 0 stops the cluster, and keeps its volumes.
 replicas: 3
 
@@ -25,7 +29,8 @@ primary: false
 #   secret          the output of "weir secret new"; required
 #   tokens          the tokens file; required
 #   decide-token    a token of that role alone, for its clients and "helm test"
-#   metrics-token   the same, for the PodMonitor. A generated Secret also has overrides-token, support-token and admin-token
+#   metrics-token   the same, for the PodMonitor. A generated Secret also has overrides-token, support-token and admin-token,
+#                   and a token such as decide-shop-token for each entry that policies has at the first installation
 #   webhook-secret  signs notices; required with a webhook
 existingSecret: ""
 
@@ -105,6 +110,7 @@ envoyGateway:
   gateway: "" # required: the name of the Gateway
   namespace: "" # of the Gateway; default: that of the release
   proxyNamespace: envoy-gateway-system # of its pods
+  policy: "" # the entry of policies that limits the Gateway. Set it in a later upgrade, once all nodes have that entry
   headers: [] # further request headers for weir, as in the policy's forward_auth
   failOpen: false
   statusOnError: 0 # if no node answers. Set 503 with Envoy Gateway 1.8 or later; older ones lack the field. 0: an empty 403
