@@ -28,8 +28,8 @@ func TestRareFramesNeverChange(t *testing.T) {
 	queuing := leaky.Queuing{Waited: 7, Length: 8, KeepsPlace: true}
 	waiter := &DecideRequest{Groups: [][]leaky.Check{{{Partition: 3, Fingerprint: 4, Rule: slots, Cost: 1, Ticket: 6, Queuing: queuing}}}}
 	const head = "97 03 07 00 00 a0 00 91 91"
-	pin.Bytes(t, "a waiter's check for release 0.22", EncodeRequest(7, waiter.withoutQueuing())[4:],
-		head, "98 03 04 08 05 ce3b9aca00 01 00 06")
+	plain := &DecideRequest{Groups: [][]leaky.Check{{{Partition: 3, Fingerprint: 4, Rule: slots, Cost: 1, Ticket: 6}}}}
+	pin.Bytes(t, "a check for a slot", EncodeRequest(7, plain)[4:], head, "98 03 04 08 05 ce3b9aca00 01 00 06")
 	pin.Bytes(t, "a waiter's check", EncodeRequest(7, waiter)[4:], head, "99 03 04 08 05 ce3b9aca00 01 00 06", "93 07 08 01")
 	queued := []leaky.Result{{Remedy: leaky.Queued, RetryAfter: 9}}
 	pin.Bytes(t, "a reply with a place", EncodeReply(7, 5, &DecideReply{Groups: []GroupResult{{Results: queued}}})[4:],
@@ -86,7 +86,50 @@ func TestHandshakeNeverChanges(t *testing.T) {
 	}
 	copy(known.server[:], afterHead)
 	pin.Equal(t, "the end of the server's first hello", string(afterHead[32:]), "\xd9\x20"+key.prove(ofServer, &known))
-	hello = exchange("\x94\x01\xd9\x20" + key.prove(ofClient, &known) + "\xa1a\x0b")
-	// Release 0.22 sends the features 0003ffff, but reads only the highest of those bits.
-	pin.Bytes(t, "the server's second hello", hello, "97 01 a162 16 05 ce00060000 a17a a170")
+	hello = exchange("\x95\x01\xd9\x20" + key.prove(ofClient, &known) + "\xa1a\x0b\x01")
+	// Release 0.23 sends the features 00060000, but reads only the higher of those bits.
+	pin.Bytes(t, "the server's second hello", hello, "97 01 a162 16 05 ce00040000 a17a a170")
+}
+
+// The test plays a server with literal frames, which are those of release 0.23.
+func TestClientsHelloNeverChanges(t *testing.T) {
+	key := Key{1}
+	config := Config{Self: Node{"a", 11}, Keys: NewKeyring([]Key{key}), Clock: func() int64 { return 5 }}
+	client, server := net.Pipe()
+	defer server.Close()
+	h := handshake{cfg: &config, nc: client, fr: newFrameReader(client)}
+	greeted := make(chan error, 1)
+	go func() {
+		defer client.Close()
+		_, _, _, err := h.greetServer(Node{"b", 22})
+		greeted <- err
+	}()
+	frames := newFrameReader(server)
+	receive := func() string {
+		t.Helper()
+		frame, err := frames.next(maxHello, time.Time{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(frame)
+	}
+	send := func(frame string) {
+		t.Helper()
+		if _, err := server.Write(append([]byte{0, 0, 0, byte(len(frame))}, frame...)); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	const head = "\x93\x01\x06\xd9\x20" // protocol 6
+	hello := receive()
+	pin.Equal(t, "the head of the client's first hello", hello[:len(head)], head)
+	known := nonces{server: [32]byte{3}}
+	copy(known.client[:], hello[len(head):])
+	send("\x93\x01\xd9\x20" + string(known.server[:]) + "\xd9\x20" + key.prove(ofServer, &known))
+	pin.Equal(t, "the client's second hello", receive(), "\x95\x01\xd9\x20"+key.prove(ofClient, &known)+"\xa1a\x0b\x01")
+	send("\x97\x01\xa1b\x16\x05\xce\x00\x06\x00\x00\xa1z\xa1p")
+	if err := <-greeted; err != nil {
+		t.Fatal(err)
+	}
+	pin.Equal(t, "what the server has stated", h.stated, statement{zone: "z", primary: "p"})
 }

@@ -104,17 +104,6 @@ func (r *DecideReply) reset() {
 	r.Groups = grow(r.Groups, 0)
 }
 
-// omitStored clears the remedy Stored in all results, for a client of release 0.22.
-func (r *DecideReply) omitStored() {
-	for _, g := range r.Groups {
-		for i := range g.Results {
-			if r := &g.Results[i]; r.Remedy == leaky.Stored {
-				r.Remedy = 0
-			}
-		}
-	}
-}
-
 // answers returns an error if the reply's groups and results do not match the request.
 func (r *DecideReply) answers(req *DecideRequest) error {
 	if len(r.Groups) != len(req.Groups) {
