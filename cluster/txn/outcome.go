@@ -135,7 +135,7 @@ func (r *Round) withoutCapacity(c *leaky.Check, o *Outcome) {
 	case r.OnFull == shard.Refuse:
 		o.Allowed = o.Allowed && !(r.Action == leaky.Charge && r.ChargesRefuse)
 	case r.OnFull == shard.Admit:
-	// This can apply even to a billed quota, because a holder of release 0.22 treats no window as billed.
+	// This can apply even to a billed quota, whose count may have inherited approximate units before an edit made it billed.
 	case refuses && o.RetryAfter > 0:
 		o.Cause = Approximated
 	case !refuses && !c.Billed:
