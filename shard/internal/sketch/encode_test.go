@@ -2,7 +2,6 @@ package sketch
 
 import (
 	"bytes"
-	"encoding/binary"
 	"encoding/hex"
 	"fmt"
 	"strings"
@@ -99,7 +98,7 @@ func TestEncodingIsThatOfFiles(t *testing.T) {
 	equal(t, "its units", unitsOf(decoded(t, file), class, 1), 3)
 }
 
-// A release without credits writes no supplement, and may have clipped any count.
+// Release 0.22 has written no supplement, and may have clipped any count.
 func TestFileWithoutSupplementIsOnlyStricter(t *testing.T) {
 	s, class := decoded(t, fromHex(t, savedGrid)), hourly(7)
 	equal(t, "units", unitsOf(s, class, 1), 5)
@@ -113,24 +112,17 @@ func TestFileWithoutSupplementIsOnlyStricter(t *testing.T) {
 	}
 }
 
-// A release without credits takes the supplement for a grid, and ignores whatever follows the most grids that it can have.
-func TestSupplementNeverDisplacesAGrid(t *testing.T) {
+func TestRefundOutlastsARestartWithTheMostGrids(t *testing.T) {
 	s := sized(0)
+	classOf := func(n int) Class { return NewClass(Group{uint8(n % 128), uint8(n / 128)}, 7, 1) }
 	for n := range maxGrids {
-		s.Add(NewClass(Group{uint8(n % 128), uint8(n / 128)}, 1, 1), 1, 1, start, hour)
-		if n < maxGrids-2 {
-			continue
-		}
-		var saved bytes.Buffer
-		equal(t, "encoding", s.Encode(&saved), nil)
-		heads := 0
-		for ; saved.Len() > 0; heads++ {
-			var d gridHeader
-			equal(t, "reading", binary.Read(&saved, binary.BigEndian, &d), nil)
-			saved.Next(8 * int(d.Words))
-		}
-		equal(t, fmt.Sprint("heads for ", n+1, " sheets"), heads, maxGrids)
+		s.Add(classOf(n), 1, 5, start, hour)
 	}
+	s.Refund(classOf(0), 1, 2, start)
+	s = restarted(t, s, 0)
+	equal(t, "grids", len(s.all()), maxGrids)
+	equal(t, "the refunded key", unitsOf(s, classOf(0), 1), 3)
+	equal(t, "the last grid", unitsOf(s, classOf(maxGrids-1), 1), 5)
 }
 
 func TestMalformedSupplementLoadsNothing(t *testing.T) {
@@ -140,7 +132,7 @@ func TestMalformedSupplementLoadsNothing(t *testing.T) {
 	equal(t, "idle", s.Idle(), true)
 }
 
-// The grid of that release is full at a limit of 7, so it could not tell a key's seventh unit from a clipped count.
+// The grid of release 0.22 is full at a limit of 7, so it could not tell a key's seventh unit from a clipped count.
 func TestNewUnitsBesideAFileWithoutSupplementAreRefunded(t *testing.T) {
 	s, class := decoded(t, fromHex(t, savedGrid)), hourly(7)
 	for range 9 {

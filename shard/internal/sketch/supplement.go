@@ -7,11 +7,10 @@ import (
 	"sync/atomic"
 )
 
-// The supplement is the part of a file that refunds need: the credits, and the layout of each grid. A grid from a file without it
-// is a legacy grid, which has no credits and takes no further units.
+// The supplement is the part of a file that refunds need: the credits, and the layout of each grid. The files of release 0.22 lack
+// it. A grid from such a file is a legacy grid, which has no credits and takes no further units.
 //
-// The supplement is encoded like a grid that has ended long ago. So a release that knows no credits can load it, and drops it
-// in its first sweep. If that release stops sooner, its file still has the credits, none of which it has spent. The words are:
+// The supplement is encoded like a grid that has ended long ago, and comes before the real grids. Its words are:
 //
 //	n, then the places of the credit table, which are pairs of a tag and a value, and then a [gridNote] for each of n grids
 
@@ -59,10 +58,9 @@ type supplement struct {
 	places []atomic.Uint64
 }
 
-// encodeSupplement writes the supplement of the grids. It writes none if there are maxGrids already, because an older release
-// would count the supplement as a further grid, and skip the last real one.
+// encodeSupplement writes the supplement of the grids, if there are any.
 func encodeSupplement(w io.Writer, grids []*grid) error {
-	if len(grids) == 0 || len(grids) >= maxGrids {
+	if len(grids) == 0 {
 		return nil
 	}
 	rows := grids[0].credits.allRows()
