@@ -17,6 +17,6 @@ func TestNoteAndQueryNeverChange(t *testing.T) {
 	pin.Equal(t, "the note of a snapshot with records", snapshotNote{"note", true, 258}.encode(), encoded)
 	pin.Equal(t, "its content", decodeNote(encoded), snapshotNote{"note", true, 258})
 	pin.Equal(t, "that of release 0.22", decodeNote("noterecords\xff"), snapshotNote{"note", true, 0})
-	pin.Query(t, adoptQuery, "webhooks.adopt", `[{"id":"evt_1","body":"e30="}]`, "")
+	pin.Query(t, adoptQuery, "webhooks.adopt", `[{"id":"evt_1","body":"e30=","since":"2027-01-08T12:00:00Z"}]`, "")
 	pin.JSON[savedNotices](t, `{"version":1,"notices":[{"id":"evt_1","body":"e30=","since":"2027-01-08T12:00:00Z"}]}`)
 }

@@ -1,7 +1,6 @@
 package webhook
 
 import (
-	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -12,8 +11,8 @@ import (
 type Pending struct {
 	ID   string `json:"id"`
 	Body []byte `json:"body"`
-	// Since is when the event was first queued. It is zero if a node of release 0.22 has handed it over.
-	Since time.Time `json:"since,omitzero"`
+	// Since is when the event was first queued.
+	Since time.Time `json:"since"`
 }
 
 func (e *event) pending() Pending { return Pending{e.id, e.body, e.since.UTC()} }
@@ -91,7 +90,7 @@ func (s *Sender) enqueueUnexpired(events []Pending) (expired []string, _ error) 
 	}
 	now := time.Now()
 	for _, e := range events {
-		age := max(now.Sub(cmp.Or(e.Since, now)), 0) // The other node's clock may be ahead.
+		age := max(now.Sub(e.Since), 0) // The other node's clock may be ahead.
 		if age >= retryFor {
 			expired = append(expired, e.ID)
 		} else if s.queued[e.ID] == nil {
