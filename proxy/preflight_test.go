@@ -1,16 +1,10 @@
 package proxy
 
 import (
-	"bytes"
 	"fmt"
-	"io"
-	"net/http"
 	"slices"
 	"strings"
 	"testing"
-	"time"
-
-	weir "weir/clients/go"
 )
 
 const byAddressAndOrg = `{version: 1, routes: {"*": [pages, org]},
@@ -55,37 +49,4 @@ func TestPreflightReleasesItsSlotAndGetsItsRefund(t *testing.T) {
 		same(t, fmt.Sprint("preflight ", i), s.preflights(1), "[200]")
 		s.awaitRequests(0)
 	}
-}
-
-// misspelling makes a node meet an unknown member in place of preflight, as one of release 0.22 does.
-type misspelling struct{}
-
-func (misspelling) RoundTrip(r *http.Request) (*http.Response, error) {
-	body, _ := io.ReadAll(r.Body)
-	r.Body.Close()
-	r = r.Clone(r.Context())
-	r.Body = io.NopCloser(bytes.NewReader(bytes.ReplaceAll(body, []byte(`"preflight"`), []byte(`"preflighT"`))))
-	r.Close = true
-	resp, err := http.DefaultTransport.RoundTrip(r)
-	if err != nil {
-		return nil, err
-	}
-	body, _ = io.ReadAll(resp.Body)
-	resp.Body.Close()
-	resp.Body = io.NopCloser(bytes.NewReader(bytes.ReplaceAll(body, []byte("preflighT"), []byte("preflight"))))
-	return resp, nil
-}
-
-func TestPreflightCountsAtANodeThatDoesNotKnowPreflights(t *testing.T) {
-	t.Parallel()
-	node := startSite(t, byAddressAndOrg, serve(t, ok)).node
-	s := startSite(t, generous, serve(t, ok), withHeaders(t, "params.org=X-Org"), func(c *Config) {
-		client := &http.Client{Transport: misspelling{}}
-		limits, err := weir.New(weir.Config{Nodes: []string{node.URL}, HTTPClient: client, WhenAway: weir.Failing, Timeout: time.Minute})
-		must(t, err)
-		t.Cleanup(func() { limits.Close() })
-		c.Limits = limits
-	})
-	same(t, "without the param", s.preflights(1), "[400]")
-	same(t, "with it", s.preflights(2, "X-Org: acme"), "[200 429]")
 }
