@@ -14,9 +14,6 @@ const namespaceField = "namespace"
 
 var namespaceSuffix = regexp.MustCompile(`/ns/[^/]+$`)
 
-// hasNamespace reports whether the node's address chooses a namespace.
-func (n *node) hasNamespace() bool { return namespaceSuffix.MatchString(n.url) }
-
 // validateNamespaces refuses addresses of different namespaces, because the count of a request would depend on its node.
 func validateNamespaces(nodes []*node) error {
 	first := nodes[0]

@@ -28,11 +28,11 @@ func TestVerifyNamesTheRemedyForANamespace(t *testing.T) {
 	const problem = "application/problem+json"
 	simulate(t, func(t *testing.T, w *world) {
 		w.serve("wrong", respond(400, problem, `{"title":"Bad Request","field":"namespace","detail":"unknown"}`))
-		w.serve("old", respond(404, problem, `{"title":"Not Found"}`))
+		w.serve("other", respond(404, problem, `{"title":"Not Found"}`))
 		w.serve("lacking", respond(503, problem, `{"field":"namespace","detail":"no valid file"}`))
 		for node, want := range map[string]string{
 			"wrong":   "the set-up is wrong: weir: Bad Request: namespace: unknown; " + remedyNamespace,
-			"old":     "the set-up is wrong: weir: Not Found; " + remedyAddress + ", or upgrade the nodes if they know no namespaces",
+			"other":   "the set-up is wrong: weir: Not Found; " + remedyAddress,
 			"lacking": "no node answers: http://lacking:8080/ns/shop answered with HTTP 503: no valid file",
 		} {
 			address := "http://" + node + ":8080/ns/shop"

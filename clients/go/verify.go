@@ -65,8 +65,6 @@ func (c *Client) verify(ctx context.Context, n *node) error {
 	switch {
 	case isRejected && problem.Status == http.StatusBadRequest:
 		remedy = cmp.Or(remedy, remedyUpgrade)
-	case isRejected && problem.Status == http.StatusNotFound && n.hasNamespace():
-		remedy += ", or upgrade the nodes if they know no namespaces"
 	case errors.Is(err, errMaybeTLS) && c.speaksTLS(ctx, n):
 		remedy = "this node does use TLS"
 	}

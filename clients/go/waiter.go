@@ -219,11 +219,6 @@ func (w *waiter) ask(ctx context.Context) (isFinal bool, err error) {
 	}
 	var answer Decision
 	err = w.client.decideTurn(ctx, w.request, &a, &answer)
-	if field := invalidField(err); field == "place" || field == "waited" { // The node is too old to have queues.
-		w.request.CanWait = false
-		a.place = ""
-		err = w.client.decideTurn(ctx, w.request, &a, &answer)
-	}
 	if a.isTentative && errors.Is(err, ErrAway) {
 		return w.noteFailure(), nil
 	}
@@ -240,7 +235,7 @@ func (w *waiter) ask(ctx context.Context) (isFinal bool, err error) {
 	}
 	// After a failure, an ask whose answer was lost may have taken a slot that this answer does not name.
 	mayHideSlot := answer.Degraded && answer.Hold == ""
-	if a.place != "" && !mayHideSlot {
+	if !mayHideSlot {
 		w.placeAtNode = ""
 	}
 	return true, nil

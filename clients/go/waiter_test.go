@@ -308,25 +308,6 @@ func TestUnansweredLastTryIsARefusalAndReleasesThePlace(t *testing.T) {
 	})
 }
 
-func TestWaiterAsksAnOldNodeOnceWithoutItsPlace(t *testing.T) {
-	for _, field := range []string{"place", "waited"} {
-		simulate(t, func(t *testing.T, w *world) {
-			n := w.serveQueue(time.Hour)
-			hasRejected := false
-			n.trouble = func(at time.Duration, w http.ResponseWriter, r *http.Request) bool {
-				if at < time.Second || hasRejected {
-					return false
-				}
-				hasRejected = true
-				respond(http.StatusBadRequest, "application/problem+json", `{"detail":"unknown member","field":"`+field+`"}`)(w, r)
-				return true
-			}
-			same(t, "outcome", acquire(t.Context(), w.client(Config{}, "a")), "429 after 1s")
-			same(t, "requests", n.seen(), "first, p1 0.500, first, release p1")
-		})
-	}
-}
-
 func TestWaitDoesNotShortenTheTimeForARefund(t *testing.T) {
 	simulate(t, func(t *testing.T, w *world) {
 		n := w.serveQueue(time.Second)

@@ -29,7 +29,7 @@ test("verify names the remedy for a namespace", async () => {
   });
   await assert.rejects(answeredWith({ status: 404, detail: "no such path" }).weir.verify(), {
     name: "SetupError",
-    message: /upgrade the nodes if they know no namespaces/,
+    message: /no such path: use the address of a node's --http$/,
   });
   await assert.rejects(answeredWith({ status: 503, field: "namespace", detail: "no valid file" }).weir.verify(), {
     name: "AwayError",

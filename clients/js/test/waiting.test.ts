@@ -292,19 +292,6 @@ test("a waiter that the runtime has ended counts in maxWaiting for a minute", as
   assert.deepEqual(outcomes, []);
 });
 
-for (const field of ["place", "waited"]) {
-  test(`if a node of 0.22 rejects ${field}, one plain ask is final`, async (t) => {
-    const error = t.mock.method(console, "error", () => {});
-    const { node, pass, start, outcomes, asks } = scripted(t);
-    node.answer = (ask) => (ask.place ? { error: { status: 400, detail: "unknown member", field } } : full(ask));
-    start();
-    await pass(100);
-    const plain = { ...request, can_wait: true, canQueue: false };
-    const release = { ...request, action: "release", hold: "p", canQueue: false };
-    assert.deepEqual([asks().slice(2), outcomes, error.mock.callCount()], [[plain, release], [refused], 0]);
-  });
-}
-
 test("the time for a refund counts from the last ask", async (t) => {
   const { weir, node, pass, asks } = scripted(t);
   const refunded = weir.withPermit(request, (permit) => permit.refund("calls"));

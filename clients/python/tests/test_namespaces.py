@@ -34,7 +34,7 @@ def test_accepts_other_differences_of_paths(nodes: str) -> None:
     ("status", "field", "kind", "words"),
     [
         (400, "namespace", SetupError, "the cause; end each address in nodes with /ns/NAME"),
-        (404, "", SetupError, "upgrade the nodes if they know no namespaces"),
+        (404, "", SetupError, "use the address of weir's API, followed only by /ns/shop$"),
         (503, "namespace", AwayError, "/ns/shop: the cause$"),
     ],
 )

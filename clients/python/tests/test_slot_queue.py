@@ -278,13 +278,6 @@ def test_request_beyond_max_waiting_has_its_last_try(connect, fake, clock):
         connect(fake.url, max_waiting=-1)
 
 
-@pytest.mark.parametrize("field", ["place", "waited"])
-def test_one_plain_ask_is_final_after_a_node_of_0_22(connect, fake, clock, caplog, field):
-    script(fake, in_turn(PLACED, {"error": {"status": 400, "detail": "unknown member", "field": field}}, REFUSED))
-    assert outcome(connect(fake.url)) == "concurrency"
-    assert (asks(fake)[2:], fake.can_queue[2:], caplog.messages) == ([TAKE, RELEASE], [False, False], [])
-
-
 def test_time_for_a_refund_counts_from_the_last_ask(connect, fake, clock):
     refundable = [{"bucket": "calls", "statuses": ["5xx"], "within": 0.5, "receipt": "r"}]
     script(fake, in_turn({**PLACED, "ask_in": 0.75}, {**ALLOWED, "refundable": refundable}))

@@ -2,7 +2,7 @@
 // paths to the address, so only its checks and messages need to know of namespaces.
 
 /** Returns the /ns/NAME/ at the end of a node's URL, if it has one. */
-export function namespaceOf(url: string): string | undefined {
+function namespaceOf(url: string): string | undefined {
   return /\/ns\/[^/]+\/$/.exec(url)?.[0];
 }
 

@@ -3,7 +3,6 @@
 // Only verify can tell an http:// address of a node with TLS from a failing node.
 import { AwayError, RequestError, SetupError } from "../errors.js";
 import { remedyForFailure, remedyForProblem } from "./mistakes.js";
-import { namespaceOf } from "./namespace.js";
 import type { Nodes } from "./nodes.js";
 import { peek, shown } from "./post.js";
 
@@ -22,9 +21,7 @@ async function examine(nodes: Nodes, url: string): Promise<{ text: string; isMis
   if (!(error instanceof Error)) return undefined;
   const isRejection = error instanceof RequestError && error.problem.status < 500;
   let remedy = isRejection ? remedyForProblem(error.problem) : remedyForFailure(error.message);
-  if (isRejection && error.problem.status === 404 && namespaceOf(url)) {
-    remedy ??= "use the address of a node's --http, or upgrade the nodes if they know no namespaces";
-  }
+  if (isRejection && error.problem.status === 404) remedy ??= "use the address of a node's --http";
   if (!remedy && !isRejection && (await needsTLS(nodes, url, error))) remedy = "the node speaks TLS; use https:// in nodes";
   return { text: `${shown(url)} ${error.message}${remedy ? `: ${remedy}` : ""}`, isMistake: isRejection || Boolean(remedy) };
 }

@@ -154,7 +154,6 @@ class Place {
       this.pause = outagePause;
       return undefined;
     }
-    if (isFromOldNode(answer)) return this.#finish(this.#request);
     if (!isPlaced(answer)) return answer;
     this.pause = pauseOf(answer);
     this.#latest = answer;
@@ -170,10 +169,12 @@ class Place {
     return results?.some(({ bucket, allowed }) => !allowed && buckets.includes(bucket)) ?? true;
   }
 
-  /** Asks for a final answer. */
-  async tryLast(): Promise<Answer> {
-    const answer = await this.#finish({ ...this.#withPlace(), can_wait: undefined });
-    return isFromOldNode(answer) ? this.#finish(this.#request) : answer;
+  /** Asks for a final answer. Without an answer the request stays refused, so that a lost call lets no waiter in. */
+  tryLast(): Promise<Answer> {
+    return this.#send(this.#kind, { ...this.#withPlace(), can_wait: undefined }).catch((error) => {
+      if (!(error instanceof AwayError)) throw error;
+      return this.refusal;
+    });
   }
 
   /** Releases the place, with any slot that an unanswered ask has taken, unless a node has ended the wait. */
@@ -183,21 +184,13 @@ class Place {
     await this.#queue.add({ path: this.#kind.path, action: "release" }, release).catch(() => {}); // the place lapses by itself
   }
 
-  /** Sends a request that cannot get a place. Without an answer it stays refused, so that a lost call lets no waiter in. */
-  #finish(request: ApiRequest): Promise<Answer> {
-    return this.#send(this.#kind, request).catch((error) => {
-      if (!(error instanceof AwayError)) throw error;
-      return this.refusal;
-    });
-  }
-
   async #send(kind: Kind, request: ApiRequest): Promise<Answer> {
     const askedAt = performance.now();
     const answer = await this.#queue.add(kind, request).catch((error) => {
       this.#unansweredSince ??= askedAt;
       throw error;
     });
-    if (endsWait(request, answer)) this.#isAtNode = false;
+    if (endsWait(answer)) this.#isAtNode = false;
     const mayCountTwice = this.#unansweredSince !== undefined && !isPlaced(answer);
     return mayCountTwice ? repeated(answer, kind.path, JSON.stringify(request)) : answer;
   }
@@ -213,17 +206,12 @@ function isPlaced(answer: Answer): answer is Placed {
 }
 
 /** Reports whether the node has given the request a slot, or has removed its place. */
-function endsWait(request: ApiRequest, answer: Answer): boolean {
+function endsWait(answer: Answer): boolean {
   if ("error" in answer || isPlaced(answer)) return false;
-  const hasReachedQueue = Boolean(request.place) && !answer.degraded;
+  const hasReachedQueue = !answer.degraded;
   return hasReachedQueue || "hold" in answer;
 }
 
 function pauseOf({ ask_in = 0 }: Placed): number {
   return Math.ceil(ask_in * 1000);
-}
-
-/** Reports whether the answer is from a node that has no queues, as during an upgrade from release 0.22. */
-function isFromOldNode(answer: Answer): boolean {
-  return "error" in answer && ["place", "waited"].includes(answer.error.field ?? "");
 }

@@ -83,5 +83,5 @@ def _rejection(error: RequestError, address: Address) -> str:
     if error.status == 400:
         return f"the node is older than this client ({error}); upgrade the nodes first"
     if address.namespace:
-        return f"{error}; use the address of weir's API, or upgrade the nodes if they know no namespaces"
+        return f"{error}; use the address of weir's API, followed only by /ns/{address.namespace}"
     return f"{error}; use the address of weir's API, without a path"

@@ -12,7 +12,7 @@ from time import monotonic
 
 import orjson
 
-from .._errors import AwayError, RequestError
+from .._errors import AwayError
 from .._types import JSON, Decision
 from ._queue import Job
 from ._reserve import with_hold
@@ -72,8 +72,6 @@ class Wait:
             if not is_patient:
                 job.include_hung_nodes()
             yield from self._ask(job)
-            if _is_from_old_node(job):
-                return (yield from self._finish(self._request))
             if place_of(job.answers[0]):
                 self._latest = job
                 self._place = place_of(job.answers[0])
@@ -111,13 +109,9 @@ class Wait:
         return any(result.bucket in buckets for result in answer.buckets if not result.allowed)
 
     def _try_last(self) -> Steps[Job]:
+        """Ask for a final answer. Without an answer the request stays refused, so that no waiter is let in."""
         request = self._with_place()
         del request["can_wait"]
-        job = yield from self._finish(request)
-        return (yield from self._finish(self._request)) if _is_from_old_node(job) else job
-
-    def _finish(self, request: JSON) -> Steps[Job]:
-        """Send a request that cannot get a place. Without an answer it stays refused, so that no waiter is let in."""
         job = Job(DECIDE, request)
         yield from self._ask(job)
         return self._give_up() if isinstance(job.answers[0], AwayError) else job
@@ -228,10 +222,5 @@ def _ends_wait(job: Job) -> bool:
     answer = job.answers[0]
     if not isinstance(answer, Decision) or place_of(answer):
         return False
-    has_reached_queue = "place" in job.requests[0] and not answer.degraded
+    has_reached_queue = not answer.degraded
     return has_reached_queue or bool(answer.hold)
-
-
-def _is_from_old_node(job: Job) -> bool:
-    """Report whether the answer is from a node that has no queues, as during an upgrade from release 0.22."""
-    return isinstance(answer := job.answers[0], RequestError) and answer.field in ("place", "waited")
