@@ -174,8 +174,8 @@ func TestRefundsOfEstimatesOutlastARestart(t *testing.T) {
 	n.run(program, func(*nodetest.Process) { same(t, "after those refunds were spent", n.logins("victim", 9), 1) })
 }
 
-// switchWithCredits goes back to a release that knows no refunds of estimates. It may forget those, but no unit. The flood
-// fills several sheets for one limit.
+// switchWithCredits has the two versions take turns on estimates with refunds. Each must find the other's units and refunds. The flood
+// fills several grids for one limit.
 func switchWithCredits(t *testing.T, old, current version) {
 	n := newSmallNode(t)
 	n.run(current.binary, func(node *nodetest.Process) {
@@ -185,12 +185,14 @@ func switchWithCredits(t *testing.T, old, current version) {
 	})
 	n.run(old.binary, func(*nodetest.Process) {
 		same(t, "the release has every unit of the flood", n.floodWithUnits(4000), 4000)
-		same(t, "the release has forgotten only the refunds", n.logins("victim", 9), 2)
+		same(t, "the release has the refunds", n.logins("victim", 9), 4)
 		same(t, "a key without refunds", n.logins("late", 9), 5)
+		n.refund("late", 2)
 	})
 	n.run(current.binary, func(*nodetest.Process) {
 		same(t, "every unit of the flood is still there", n.floodWithUnits(4000), 4000)
-		// The key "victim" would not do here. Its refunds are back if the release has stopped before its first sweep.
+		same(t, "the refunds that the release has spent", n.logins("victim", 9), 0)
+		same(t, "the refunds of the release", n.logins("late", 9), 2)
 		n.refund("late", 1)
 		same(t, "a unit of the release is refunded", n.logins("late", 9), 1)
 	})

@@ -22,34 +22,24 @@ func estimateInMixedCluster(t *testing.T, old, current version) {
 	// These are results of takeAndRefund.
 	const (
 		refunded  = "8 allowed refundable taken"
-		estimated = "5 allowed, 3 bucket"
+		estimated = "5 allowed taken, 3 bucket"
 		uncounted = "8 allowed"
 	)
-	for _, tt := range []struct {
-		asker, holder                  version
-		onFullOfHolder                 string
-		login, coupon, billed, monthly string
-	}{
-		{current, current, "estimate", refunded, "5 allowed taken, 3 bucket", uncounted, uncounted},
-		{current, old, "estimate", estimated, estimated, uncounted, estimated},
-		{old, current, "estimate", estimated, estimated, uncounted, estimated},
-		{current, old, "admit", uncounted, uncounted, uncounted, uncounted},
-		{current, current, "admit", uncounted, uncounted, uncounted, uncounted},
+	for onFullOfHolder, want := range map[string]map[string]string{
+		"estimate": {"login": refunded, "coupon": estimated, "billed": uncounted, "monthly": uncounted},
+		"admit":    {"login": uncounted, "coupon": uncounted, "billed": uncounted, "monthly": uncounted},
 	} {
-		t.Run(fmt.Sprint(tt.asker.name, " asks ", tt.holder.name, " with ", tt.onFullOfHolder), func(t *testing.T) {
-			t.Parallel()
-			api := startFullPair(t, tt.asker, tt.holder, tt.onFullOfHolder)
-			for bucket, want := range map[string]string{"login": tt.login, "coupon": tt.coupon, "billed": tt.billed, "monthly": tt.monthly} {
-				same(t, bucket, takeAndRefund(t, api, bucket), want)
-			}
-			// The holder alone applies a reset, so its version decides whether an estimate ends.
-			postFields(t, api, "decide", `"buckets":["coupon"],"params":{"id":"ann"},"action":"reset"`)
-			want := tt.coupon
-			if tt.holder == old && tt.onFullOfHolder == "estimate" {
-				want = "8 bucket"
-			}
-			same(t, "after a reset", takeAndRefund(t, api, "coupon"), want)
-		})
+		for _, pair := range []struct{ asker, holder version }{{current, current}, {current, old}, {old, current}} {
+			t.Run(fmt.Sprint(pair.asker.name, " asks ", pair.holder.name, " with ", onFullOfHolder), func(t *testing.T) {
+				t.Parallel()
+				api := startFullPair(t, pair.asker, pair.holder, onFullOfHolder)
+				for bucket, answers := range want {
+					same(t, bucket, takeAndRefund(t, api, bucket), answers)
+				}
+				postFields(t, api, "decide", `"buckets":["coupon"],"params":{"id":"ann"},"action":"reset"`)
+				same(t, "after a reset", takeAndRefund(t, api, "coupon"), want["coupon"])
+			})
+		}
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 )
 
 // goBackWithOverrides sets and imports overrides, and takes three nodes back to a release. The first gets the records over
-// the wire, and the others from their own files alone. Even 0.4, which does not know the history, must keep it.
+// the wire, and the others from their own files alone. The release must keep the history, too.
 func goBackWithOverrides(t *testing.T, old, current version) {
 	const rules = "version: 1\nbuckets: {monthly: {limit: 5, period: month, key: [params.org], report: true}}\n"
 	dir, f := t.TempDir(), newFleet(t, 0, "--policy", tempFile(t, "limits.yaml", rules))

@@ -239,22 +239,6 @@ func (l *ledger) settle() {
 		}
 		return stored <= 2*decided
 	})
-	for _, node := range nodes {
-		if len(nodes) > 1 && l.versions[node] != "current" {
-			l.awaitNotAlone(node)
-		}
-	}
-}
-
-// awaitNotAlone waits until a node no longer degrades all its answers. Peers can overlook a restarted node of release 0.22 for
-// some seconds, and it then takes itself for cut off until two seconds after they have found it.
-func (l *ledger) awaitNotAlone(node int) {
-	l.T.Helper()
-	const peek = `{"action":"peek","checks":[{"key":"unused","limit":1,"window":"1s"}]}`
-	eventually(l.T, fmt.Sprintf("node %d is not alone", node), func() bool {
-		status, answer := nodetest.ReadAnswer(l.Send(http.MethodPost, l.Net.At(node, 8080)+"/v1/check", strings.NewReader(peek)))
-		return status == http.StatusOK && strings.Contains(answer, `"degraded":false`)
-	})
 }
 
 // expectSettled asks every node for every count, once nothing moves.

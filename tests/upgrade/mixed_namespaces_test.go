@@ -1,7 +1,5 @@
 package upgrade
 
-// The release 0.22 knows no namespaces. Its nodes get default.yaml as their policy, and the current ones get the whole folder.
-
 import (
 	"encoding/json"
 	"fmt"
@@ -39,15 +37,17 @@ const companyAccounts = 60
 // company is a cluster with a folder of policies, in which all accounts send the same requests.
 type company struct {
 	*ledger
-	old    version
 	folder string
+	// policy is the value of --policy for the nodes that start next. It is the folder by default.
+	policy string
 	// inDefault and inShop are the numbers of requests that each account has sent to these namespaces.
 	inDefault, inShop int
 }
 
-func newCompany(t *testing.T, old version) *company {
-	c := &company{ledger: &ledger{fleet: newFleet(t, 0), dir: t.TempDir(), versions: map[int]string{}}, old: old}
+func newCompany(t *testing.T) *company {
+	c := &company{ledger: &ledger{fleet: newFleet(t, 0), dir: t.TempDir(), versions: map[int]string{}}}
 	c.folder = foldertest.Files{"default": fmt.Sprintf(defaultFile, distantDay())}.Write(t, t.TempDir())
+	c.policy = c.folder
 	return c
 }
 
@@ -57,11 +57,7 @@ func (c *company) addShop() {
 
 func (c *company) start(v version, nodes ...int) {
 	c.T.Helper()
-	policy := c.folder
-	if v == c.old {
-		policy = filepath.Join(c.folder, "default.yaml")
-	}
-	c.Args = []string{"--policy", policy, "--forward-timeout", "5s"}
+	c.Args = []string{"--policy", c.policy, "--forward-timeout", "5s"}
 	for _, node := range nodes {
 		c.restart(node, v)
 	}
@@ -126,7 +122,7 @@ func (c *company) expectUsage(node int, bucket string, used int) {
 	same(c.T, fmt.Sprintf("the usage at node %d after %s", node, c.event), fmt.Sprint(got), fmt.Sprint(want))
 }
 
-// spendInBoth spends in both namespaces through a current node, and checks its lists.
+// spendInBoth spends in both namespaces through a node, and checks its lists.
 func (c *company) spendInBoth(node int) {
 	c.T.Helper()
 	c.spendInShop(node)
@@ -162,10 +158,14 @@ func (c *company) identity(node int) string {
 	return fmt.Sprint(slices.Compact(policies), inspection, slices.Sorted(strings.Lines(c.weir(node, "usage --csv"))))
 }
 
-// mixWithNamespaces moves the file of a cluster to default.yaml, and adds a namespace while node 3 still runs the release.
+// mixWithNamespaces moves two nodes from default.yaml to its folder while it upgrades them. It then adds a namespace while node 3 still
+// runs the release.
 func mixWithNamespaces(t *testing.T, old, current version) {
-	c := newCompany(t, old)
-	c.start(old, 1, 2, 3)
+	c := newCompany(t)
+	c.policy = filepath.Join(c.folder, "default.yaml")
+	c.start(old, 1, 2)
+	c.policy = c.folder
+	c.start(old, 3)
 	c.spendInDefault(1)
 	before := c.identity(1)
 	for node := 1; node <= 2; node++ {
@@ -175,17 +175,18 @@ func mixWithNamespaces(t *testing.T, old, current version) {
 	}
 
 	c.addShop()
-	c.weir(1, "reload")
-	c.weir(2, "reload")
-	status, _ := nodetest.ReadAnswer(c.Send(http.MethodPost, c.Net.At(3, 8080)+"/ns/shop/v1/decide", strings.NewReader("{}")))
-	same(t, "the release's answer to a prefix", status, http.StatusNotFound)
-	c.spendInBoth(1)
-	c.spendInDefault(3)
-	c.spendInBoth(2)
+	for node := 1; node <= 3; node++ {
+		c.weir(node, "reload")
+	}
+	for node := 1; node <= 3; node++ {
+		c.spendInBoth(node)
+	}
+	nodetest.Eventually(t, "the versions agree on the folder", func() bool { return faultsAt(t, c.Net.At(3, 8081)) == "" })
 
 	c.killSettled(1) // the release decides with its replicas
 	c.settle()
 	c.spendInBoth(2)
+	c.spendInBoth(3)
 	c.start(current, 1)
 	c.spendInBoth(1)
 	c.killSettled(3) // the others decide with the replicas that the release has sent them
@@ -198,8 +199,7 @@ func mixWithNamespaces(t *testing.T, old, current version) {
 		c.must(os.RemoveAll(filepath.Join(c.dir, fmt.Sprint(node))))
 		c.settle()
 	}
-	c.spendInDefault(3)
-	c.expectUsage(3, "team", c.inDefault+c.inShop)
+	c.spendInBoth(3)
 	c.start(current, 1)
 	c.spendInBoth(1)
 }
@@ -207,31 +207,36 @@ func mixWithNamespaces(t *testing.T, old, current version) {
 // goBackWithNamespaces takes all nodes back to the release, one at a time. It then restarts them on the files that the release
 // has written, and returns.
 func goBackWithNamespaces(t *testing.T, old, current version) {
-	c := newCompany(t, old)
+	c := newCompany(t)
 	c.addShop()
 	c.start(current, 1, 2, 3)
 	c.spendInBoth(1)
 	c.weir(2, "override set --account vip --limit shop/user=40 --limit team=7")
 	overrides := c.weir(2, "override list --csv")
-	const vip = `{"route":"GET /","caller":{"account":"vip"}}`
+	expectOverrides := func(when string) {
+		t.Helper()
+		const peek = `{"route":"GET /","caller":{"account":"vip"}}`
+		api := c.Net.At(1, 8080)
+		same(t, "the overrides "+when, c.weir(1, "override list --csv"), overrides)
+		same(t, "their effect "+when, nodetest.NewClient(t, api).Left(peek), "user=100 team=7")
+		same(t, "their effect in the shop "+when, nodetest.NewClient(t, api+"/ns/shop").Left(peek), "user=40 monthly=500 team=7")
+		nodetest.Eventually(t, "there is no fault "+when, func() bool { return faultsAt(t, c.Net.At(1, 8081)) == "" })
+	}
 
 	for node := 1; node <= 3; node++ {
 		c.Leave(node)
 		c.start(old, node)
-		c.spendInDefault(node)
+		c.spendInBoth(node)
 	}
-	c.expectUsage(1, "team", c.inDefault+c.inShop)
-	same(t, "an override under the release", nodetest.NewClient(t, c.Net.At(1, 8080)).Left(vip), "user=100 team=7")
+	expectOverrides("under the release")
 	c.stopCluster()
 	c.start(old, 1, 2, 3)
-	c.spendInDefault(2)
+	c.spendInBoth(2)
 
 	for node := 1; node <= 3; node++ {
 		c.Leave(node)
 		c.start(current, node)
 		c.spendInBoth(node)
 	}
-	same(t, "the overrides after the return", c.weir(1, "override list --csv"), overrides)
-	same(t, "their effect", nodetest.NewClient(t, c.Net.At(1, 8080)+"/ns/shop").Left(vip), "user=40 monthly=500 team=7")
-	nodetest.Eventually(t, "no fault is left", func() bool { return faultsAt(t, c.Net.At(1, 8081)) == "" })
+	expectOverrides("after the return")
 }

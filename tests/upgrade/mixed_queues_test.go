@@ -34,44 +34,35 @@ func (c *company) askForSlots(node int, fields func(account int) string) []slotA
 	return answers
 }
 
-// queueInMixedCluster checks that requests wait where the asked node and the holder are both current, and are refused at
-// once elsewhere. Release 0.22 would close the connection at a waiter's check, so no answer may be degraded.
+// queueInMixedCluster checks that requests wait for a slot, whichever versions the asked node and the holder have. Each node must
+// accept the places of the other version.
 func queueInMixedCluster(t *testing.T, old, current version) {
-	c := newCompany(t, old)
-	start := func(node int, v version, fields string) {
-		rules := "version: 1\nbuckets: {exports: {limit: 1, hold: 1d" + fields + "}}\nroutes: {GET /: [exports]}"
-		c.Args = []string{"--policy", tempFile(t, "policy.yaml", rules), "--forward-timeout", "5s"}
-		c.restart(node, v)
-	}
-	start(1, old, "")
-	start(2, current, ", wait: 1d")
-	start(3, current, ", wait: 1d")
-	c.settle()
+	const rules = "version: 1\nbuckets: {exports: {limit: 1, hold: 1d, wait: 1d}}\nroutes: {GET /: [exports]}"
+	c := newCompany(t)
+	c.policy = tempFile(t, "policy.yaml", rules)
+	c.start(old, 1)
+	c.start(current, 2, 3)
 
 	plain := func(int) string { return "" }
 	held := c.askForSlots(2, plain)
-	first := c.askForSlots(2, plain)
-	// The requests that a holder of the release has refused come with a place, too, as if their partitions had moved to it.
-	placeOf := func(account int) string { return fmt.Sprintf("%016x00000000", account+1) }
-	again := func(account int) string { return fmt.Sprintf(`,"place":%q,"waited":0.5`, placeOf(account)) }
-	second := c.askForSlots(3, again)
-	atRelease := c.askForSlots(1, plain)
-	c.askForSlots(1, func(account int) string { return fmt.Sprintf(`,"action":"release","hold":%q`, held[account].Hold) })
-	last := c.askForSlots(2, func(account int) string { return strings.Replace(again(account), "0.5", "86400", 1) })
-
-	waiters := 0
-	for account := range companyAccounts {
-		if first[account].Place != "" {
-			waiters++
-		}
-		same(t, "the take", held[account], slotAnswer{Allowed: true, Hold: held[account].Hold})
-		same(t, "the first ask", first[account], slotAnswer{Place: first[account].Place})
-		same(t, "the second ask", second[account], slotAnswer{Place: second[account].Place})
-		same(t, "both asks have a place, or neither", second[account].Place != "", first[account].Place != "")
-		same(t, "the answer of the release", atRelease[account], slotAnswer{})
-		same(t, "the last try", last[account], slotAnswer{Allowed: true, Hold: last[account].Hold})
+	firstAsks := [][]slotAnswer{c.askForSlots(1, plain), c.askForSlots(2, plain)}
+	placeOf := func(account int) string { return firstAsks[account%2][account].Place }
+	askAgain := func(node int, waited float64) []slotAnswer {
+		return c.askForSlots(node, func(account int) string { return fmt.Sprintf(`,"place":%q,"waited":%g`, placeOf(account), waited) })
 	}
-	if waiters == 0 || waiters == companyAccounts {
-		t.Errorf("%d of %d requests wait, but each version holds some counts", waiters, companyAccounts)
+	atRelease := askAgain(1, 0.5)
+	atCurrent := askAgain(3, 1)
+	c.askForSlots(1, func(account int) string { return fmt.Sprintf(`,"action":"release","hold":%q`, held[account].Hold) })
+	last := askAgain(2, 86400)
+
+	for account := range companyAccounts {
+		same(t, "the take", held[account], slotAnswer{Allowed: true, Hold: held[account].Hold})
+		for _, first := range firstAsks {
+			same(t, "the first ask", first[account], slotAnswer{Place: first[account].Place})
+			same(t, "the first ask has a place", first[account].Place != "", true)
+		}
+		same(t, "the ask at the release", atRelease[account], slotAnswer{Place: placeOf(account)})
+		same(t, "the ask at a current node", atCurrent[account], slotAnswer{Place: placeOf(account)})
+		same(t, "the last try", last[account], slotAnswer{Allowed: true, Hold: placeOf(account)})
 	}
 }

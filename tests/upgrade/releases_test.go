@@ -87,22 +87,12 @@ func (v version) runCommandsOf(t *testing.T, release version) {
 
 var packageClause = regexp.MustCompile(`(?m)^package \w+$`)
 
-// goExamples returns the file example_test.go of the Go client, wherever v has it below that folder.
-func (v version) goExamples(t *testing.T) string {
-	found := splitLines(outputIn(t, v.dir, "find", "clients/go", "-name", "example_test.go"))
-	if len(found) != 1 {
-		t.Fatalf("want one file of examples in %s, found %q", v.name, found)
-	}
-	return nodetest.ReadFile(t, v.dir+"/"+found[0])
-}
-
 // runGoExamplesOf runs the examples of a release with the client of v, against current nodes.
 func (v version) runGoExamplesOf(t *testing.T, release version) {
 	dir := t.TempDir()
-	examples := packageClause.ReplaceAllString(release.goExamples(t), "package weir_test")
+	examples := nodetest.ReadFile(t, release.dir+"/clients/go/integration/example_test.go")
+	examples = packageClause.ReplaceAllString(examples, "package weir_test")
 	examples = strings.Replace(examples, `"weir/tests/kit/nodetest"`, "", 1) // node_test.go stands in for it
-	// Upgrading tells a program that revokes sessions to say so in its policy.
-	examples = strings.Replace(examples, "global: {limit: 2, window: 1h}", "global: {limit: 2, window: 1h, effect: revoke_session}", 1)
 	putFile(t, dir+"/example_test.go", examples)
 	putFile(t, dir+"/node_test.go", nodetest.ReadFile(t, "testdata/releases/node_test.go"))
 	t.Log(outputIn(t, v.dir, "go", "test", "-vet=off", "-v", "-run", "^Example",

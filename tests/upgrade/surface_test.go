@@ -43,7 +43,7 @@ func (v version) flags(t *testing.T) surface {
 		for _, flag := range flagInHelp.FindAllStringSubmatch(help, -1) {
 			name := "weir " + m[1] + " " + flag[1]
 			s[name] = true
-			text := strings.ReplaceAll(strings.Join(strings.Fields(flag[2]), " "), "http://", "") // an address is the same without it
+			text := strings.Join(strings.Fields(flag[2]), " ")
 			for _, setting := range settingInHelp.FindAllString(text, -1) {
 				s[name+" "+strings.TrimPrefix(setting, "(")] = true
 			}
