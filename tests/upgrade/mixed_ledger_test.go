@@ -139,9 +139,10 @@ func (l *ledger) restart(node int, v version) {
 	}
 	l.Binary, l.versions[node] = v.binary, v.name
 	l.Start(node, "--snapshot", filepath.Join(dir, "snapshot"))
-	if l.metrics(node)[`weir_fault{kind="snapshot"}`] != 0 {
-		l.T.Fatalf("node %d of %s cannot use its snapshot", node, v.name) // the others would conceal that
-	}
+	// The other nodes would conceal an unusable snapshot. Its fault lasts, unlike that of a slow disk, which has the same kind.
+	eventually(l.T, fmt.Sprintf("node %d of %s can use its snapshot", node, v.name), func() bool {
+		return l.metrics(node)[`weir_fault{kind="snapshot"}`] == 0
+	})
 }
 
 // stopCluster stops all nodes with SIGTERM. The early ones leave in turn while the others go on counting,
