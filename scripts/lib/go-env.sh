@@ -1,4 +1,4 @@
-# shellcheck shell=bash
+# shellcheck shell=bash disable=SC2089,SC2090 # Go itself reads the quotes in GOFLAGS
 # The settings of every build. Each script that compiles Go sources this file, and the tests inherit its variables, because Go
 # compiles a package again if a setting differs.
 
