@@ -2,6 +2,7 @@
 import { once } from "node:events";
 import { createReadStream, statSync } from "node:fs";
 import { createServer, type IncomingMessage, type RequestListener, type Server } from "node:http";
+import { createRequire } from "node:module";
 import { PassThrough } from "node:stream";
 import { text } from "node:stream/consumers";
 import fastify from "fastify";
@@ -64,9 +65,9 @@ async function fastifyApp(setup: Setup): Promise<Server> {
   return serve(app.routing, setup);
 }
 
-function koaApp(setup: Setup): Server {
+function koaApp(Application: typeof Koa, setup: Setup): Server {
   const { events, file } = setup;
-  const app = new Koa();
+  const app = new Application();
   app.on("error", (error) => console.error(error));
   addLimit("koa", app, setup);
   const handlers: [RegExp, (ctx: Koa.Context) => unknown][] = [
@@ -90,5 +91,11 @@ function koaApp(setup: Setup): Server {
   return serve(app.callback(), setup);
 }
 
+const Koa3: typeof Koa = createRequire(import.meta.url)("koa3");
+
 /** Like `apps`. */
-export const appsOfManual = { Fastify: fastifyApp, Koa: koaApp };
+export const appsOfManual = {
+  Fastify: fastifyApp,
+  "Koa 3": (setup: Setup) => koaApp(Koa3, setup),
+  "Koa 4": (setup: Setup) => koaApp(Koa, setup),
+};

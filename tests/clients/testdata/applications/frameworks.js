@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import http2 from "node:http2";
+import { Readable } from "node:stream";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import jwt from "@fastify/jwt";
@@ -23,6 +24,7 @@ import { rateLimit } from "express-rate-limit";
 import fastify from "fastify";
 import { buildSchema, GraphQLError, graphql } from "graphql";
 import Koa from "koa";
+import Koa3 from "koa3";
 import passport from "passport";
 import { Strategy as LocalStrategy } from "passport-local";
 import { Counter } from "prom-client";
@@ -161,16 +163,41 @@ const withHandler = {
     run("fastify", { app, weir, limiter });
     return (await app.post("/work", (_, reply) => handle(reply.raw)).ready()).routing;
   },
-  Koa(handle) {
-    const app = new Koa().use((ctx, next) => {
-      ctx.state.user = { id: ctx.get("user") };
-      return next();
-    });
-    run("koa", { app, weir, limiter });
-    app.silent = true;
-    return app.use(async (ctx) => (ctx.body = await handle(ctx.res))).callback();
-  },
+  "Koa 3": (handle) => koaWithHandler(Koa3, handle),
+  "Koa 4": (handle) => koaWithHandler(Koa, handle),
 };
+
+function koaWithHandler(Application, handle) {
+  const app = new Application().use((ctx, next) => {
+    ctx.state.user = { id: ctx.get("user") };
+    return next();
+  });
+  run("koa", { app, weir, limiter });
+  app.silent = true;
+  return app.use(async (ctx) => (ctx.body = await handle(ctx.res))).callback();
+}
+
+/** Sends the user's `POST /work`, and expects the signal or the server to abort it. */
+async function sendAborted(t, handler, isHttp2, user, signal) {
+  if (!isHttp2) {
+    const url = `${await serve(t, handler)}/work`;
+    return assert.rejects(fetch(url, { method: "POST", headers: { user }, signal }).then((response) => response.text()));
+  }
+  const server = http2.createServer(handler).listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const session = http2.connect(`http://127.0.0.1:${server.address().port}`);
+  t.after(() => server.close() && session.destroy());
+  await once(session.request({ ":method": "POST", ":path": "/work", user }, { signal }).end(), "error");
+}
+
+async function awaitFreeSlot(user) {
+  const isFree = async () => (await weir.decide({ action: "peek", route: "POST /work", caller: { account: user } })).allowed;
+  for (let tries = 0; !(await isFree()); tries++) {
+    assert(tries < 3000, "the slot stays");
+    await sleep(20);
+  }
+}
+
 const lateAnswers = { nothing: () => {}, "a web stream": () => new ReadableStream({ pull: (to) => to.enqueue(new Uint8Array(1000)) }) };
 
 for (const [framework, build] of Object.entries(withHandler)) {
@@ -184,23 +211,41 @@ for (const [framework, build] of Object.entries(withHandler)) {
           await once(res, "close");
           return late();
         }, isHttp2);
-        if (isHttp2) {
-          const server = http2.createServer(handler).listen(0, "127.0.0.1");
-          await once(server, "listening");
-          const session = http2.connect(`http://127.0.0.1:${server.address().port}`);
-          t.after(() => server.close() && session.destroy());
-          await once(session.request({ ":method": "POST", ":path": "/work", user }, { signal: visitor.signal }).end(), "error");
-        } else {
-          await assert.rejects(fetch(`${await serve(t, handler)}/work`, { method: "POST", headers: { user }, signal: visitor.signal }));
-        }
-        const isFree = async () => (await weir.decide({ action: "peek", route: "POST /work", caller: { account: user } })).allowed;
-        for (let tries = 0; !(await isFree()); tries++) {
-          assert(tries < 3000, "the slot stays");
-          await sleep(20);
-        }
+        await sendAborted(t, handler, isHttp2, user, visitor.signal);
+        await awaitFreeSlot(user);
       });
     }
   }
+}
+
+// Each of these bodies calls onRead when the framework reads it, and never has any data.
+const silentBodies = {
+  "a stream": (onRead) => new Readable({ read: () => onRead() }),
+  "a web stream": (onRead) => new ReadableStream({ pull: () => onRead() }, { highWaterMark: 0 }),
+};
+
+// Koa 4 pipes a body without ending the response, and aborts a stream of HTTP/2 without destroying its response.
+for (const isHttp2 of [false, true]) {
+  const framework = `Koa 4 with HTTP/${isHttp2 ? 2 : 1}`;
+  for (const [name, silent] of Object.entries(silentBodies)) {
+    const user = `${framework} frees the slot of a visitor who leaves before the first byte of ${name}`;
+    test(user, async (t) => {
+      const visitor = new AbortController();
+      const handler = koaWithHandler(Koa, () => silent(() => visitor.abort()));
+      await sendAborted(t, handler, isHttp2, user, visitor.signal);
+      await awaitFreeSlot(user);
+    });
+  }
+
+  const user = `${framework} frees the slot of a handler that throws after its first byte`;
+  test(user, async (t) => {
+    const handler = koaWithHandler(Koa, (res) => {
+      res.write("a");
+      throw new Error("broken");
+    });
+    await sendAborted(t, handler, isHttp2, user);
+    await awaitFreeSlot(user);
+  });
 }
 
 test("NestJS on Fastify", async (t) => {
