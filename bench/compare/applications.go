@@ -56,8 +56,12 @@ const applicationsHeader = `| application | its usual limiter | requests/s, weir
 // applications compares what real applications serve with weir, and with their usual limiter on Redis.
 func (c *comparison) applications() error {
 	table := applicationsHeader
+	started := make(setUps)
 	for _, a := range applications {
 		if len(c.frameworks) > 0 && !slices.Contains(c.frameworks, strings.Split(a.name, ",")[0]) {
+			continue
+		}
+		if c.dryRun && !started.add(fmt.Sprint(a.limit)) { // the nodes of two applications differ only in that
 			continue
 		}
 		a.command = strings.Replace(a.command, "BIN", filepath.Dir(c.self), 1)
@@ -124,6 +128,9 @@ func (c *comparison) compareApplication(a application) (rows string, _ error) {
 	defer l.stop()
 	if err := c.startLimiters(l, a); err != nil {
 		return "", err
+	}
+	if c.dryRun {
+		return "", nil
 	}
 	for _, s := range l.all() {
 		if err := s.start(c.ctx, a); err != nil {

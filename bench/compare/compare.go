@@ -38,6 +38,9 @@ type comparison struct {
 	report    report.Report
 	progress  io.Writer
 
+	// dryRun says that each part only starts its nodes, and asks them once. The file dry_run.go explains it.
+	dryRun bool
+
 	part          string   // the running one
 	candidates    []string // for Redis
 	loads         []string // empty: all
@@ -77,6 +80,7 @@ func (f *compareFlags) run(ctx context.Context, stdout, stderr io.Writer) error 
 		ticks: process.ReadTicks, duration: time.Second, keys: 20_000, inTable: 10_000_000, drain: time.Minute,
 	}
 	c.policy = plainPolicy
+	c.dryRun = f.DryRun
 	c.nodeCounts = []int{3, 9, 20}
 	c.tenantCounts = tenantCounts
 	c.tenants = f.Tenant
@@ -105,6 +109,9 @@ func (f *compareFlags) run(ctx context.Context, stdout, stderr io.Writer) error 
 		c.weir = f.Flood.Node[0]
 	}
 	c.report = report.Report{Date: time.Now(), Machine: report.Machine(), Command: f.command()}
+	if c.dryRun {
+		return c.dryRunParts(f.parts())
+	}
 	if f.withholdsNoise() {
 		if err := c.checkMachine(f.parts()); err != nil {
 			return err

@@ -23,6 +23,8 @@ type compareFlags struct {
 	Only     []string `help:"Run only these parts: ${parts}." placeholder:"PART"`
 	Update   bool     `help:"Rewrite the measured blocks of the pages in bench and the README's figures, and draw the charts."`
 
+	DryRun bool `hidden:"" help:"Only start the nodes of each part, and ask them once. That needs no Redis, and writes no report."`
+
 	DespiteNoise bool `help:"With --update, also publish the parts for which the machine was too noisy, and label them."`
 
 	Customers uint64 `default:"100000" help:"Overrides and reported customers in the part customers, up to 1048576. The part million has ten times as many, up to a million. --quick takes a tenth." placeholder:"N"`
@@ -118,6 +120,9 @@ func (f *compareFlags) check() error {
 	if len(f.Flood.Node) > 1 && !slices.Equal(f.Only, []string{"flood"}) {
 		return errors.New("--node: three builds need --only flood")
 	}
+	if f.DryRun && f.Update {
+		return errors.New("--update: --dry-run has no figures")
+	}
 	if f.DespiteNoise && !f.Update {
 		return errors.New("--despite-noise: it needs --update")
 	}
@@ -142,6 +147,9 @@ func (f *compareFlags) check() error {
 func (f *compareFlags) needed() (names []string) {
 	if len(f.Flood.Node) == 0 {
 		names = append(names, "weir")
+	}
+	if f.DryRun {
+		return names
 	}
 	for _, p := range f.parts() {
 		switch p.name {

@@ -74,6 +74,9 @@ func (b *customerBench) onBothClusters(steps ...func() error) (err error) {
 		return err
 	}
 	defer b.with.stop()
+	if b.dryRun {
+		return errors.Join(b.without.askOnce(b.ctx, b.format), b.dryRunJoin())
+	}
 	return inOrder(steps...)
 }
 
@@ -343,15 +346,33 @@ func (b *customerBench) join() error {
 		return err
 	}
 	return b.timed("a new node, from its start until it is ready and has all records", func() error {
-		node, err := process.StartNode(b.weir, "node4", at[0],
-			"--policy", b.policy, "--join", b.with.addresses[0].Gossip, "--snapshot", filepath.Join(filepath.Dir(b.policy), "node4"))
-		if err != nil {
-			return err
-		}
-		b.with.processes = append(b.with.processes, node)
-		if err := node.AwaitReady(customersTimeout); err != nil {
+		if err := b.startFourth(at[0]); err != nil {
 			return err
 		}
 		return errors.Join(b.awaitRecords("overrides", b.count, at), b.awaitRecords("names", b.count, at))
 	})
+}
+
+// startFourth adds a node to the first cluster, and waits until it is ready.
+func (b *customerBench) startFourth(at process.Addresses) error {
+	node, err := process.StartNode(b.weir, "node4", at,
+		"--policy", b.policy, "--join", b.with.addresses[0].Gossip, "--snapshot", filepath.Join(filepath.Dir(b.policy), "node4"))
+	if err != nil {
+		return err
+	}
+	b.with.processes = append(b.with.processes, node)
+	return node.AwaitReady(customersTimeout)
+}
+
+// dryRunJoin starts the node of [customerBench.join], and asks each node of the first cluster once.
+func (b *customerBench) dryRunJoin() error {
+	at, err := process.FreeAddresses(1)
+	if err != nil {
+		return err
+	}
+	if err := b.startFourth(at[0]); err != nil {
+		return err
+	}
+	b.with.hosts = append(b.with.hosts, at[0].HTTP)
+	return b.with.askOnce(b.ctx, b.format)
 }

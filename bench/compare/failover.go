@@ -55,6 +55,9 @@ func (c *comparison) failover() error {
 }
 
 func (c *comparison) runFailovers() error {
+	if c.dryRun {
+		return c.dryRunFailovers()
+	}
 	var results []*flood.Outage
 	table := flood.OutageHeading
 	fmt.Fprint(c.progress, table)
@@ -71,6 +74,23 @@ func (c *comparison) runFailovers() error {
 	return nil
 }
 
+// dryRunFailovers starts one trial for each set of flags that the nodes get.
+func (c *comparison) dryRunFailovers() error {
+	started := make(setUps)
+	for _, t := range c.failoverTrials() {
+		if isRedis := t.DownAfter != 0; isRedis {
+			continue
+		}
+		if !started.add(t.nodeFlags()...) {
+			continue
+		}
+		if err := c.runIsolated("failover-trial", t, new(flood.Outage)); err != nil {
+			return fmt.Errorf("%s of %s: %w", t.Row.Name, t.Server, err)
+		}
+	}
+	return nil
+}
+
 // failoverTrials returns a trial for each line of the table.
 func (c *comparison) failoverTrials() (trials []failoverTrial) {
 	for _, row := range failoverRows {
@@ -80,7 +100,7 @@ func (c *comparison) failoverTrials() (trials []failoverTrial) {
 		add := func(server string, downAfter time.Duration) {
 			t := trial{
 				Row: row, Server: server, Seconds: c.failoverSeconds,
-				Builds: []string{c.weir}, Redis: c.redis.path, Directory: c.directory,
+				Builds: []string{c.weir}, Redis: c.redis.path, Directory: c.directory, DryRun: c.dryRun,
 			}
 			if c.floods.Logs != "" {
 				t.Logs = filepath.Join(c.floods.Logs, "failover") // the floods have rows of the same names
@@ -139,6 +159,9 @@ func (t *failoverTrial) endNode(c *comparison, network *flood.Network) (*flood.O
 		return nil, err
 	}
 	defer nodes.stop()
+	if t.DryRun {
+		return new(flood.Outage), nil
+	}
 	file, err := t.createLog("client.log")
 	if err != nil {
 		return nil, err

@@ -101,6 +101,9 @@ func (c *comparison) floodRows() error {
 	if len(rows) == 0 {
 		return nil
 	}
+	if c.dryRun {
+		return c.dryRunFloods(rows)
+	}
 	var results []*flood.Result
 	var notes string
 	note := func(text string) {
@@ -142,17 +145,40 @@ func floodSection(results []*flood.Result, table, notes string) report.Section {
 	}
 }
 
-// runTrial plays a row in a process and a network of its own.
-func (c *comparison) runTrial(row flood.Row, server string) (*flood.Result, error) {
+// dryRunFloods starts one trial for each set of flags that the nodes of the rows get.
+func (c *comparison) dryRunFloods(rows []flood.Row) error {
+	started := make(setUps)
+	for _, row := range rows {
+		for _, server := range c.floods.servers(row) {
+			if server == flood.RedisName {
+				continue
+			}
+			if t := c.newTrial(row, server); !started.add(t.nodeFlags()...) {
+				continue
+			}
+			if _, err := c.runTrial(row, server); err != nil {
+				return fmt.Errorf("%s of %s: %w", row.Name, server, err)
+			}
+		}
+	}
+	return nil
+}
+
+func (c *comparison) newTrial(row flood.Row, server string) trial {
 	t := trial{
 		Row: row, Server: server, Seconds: int(c.floods.Seconds),
-		Builds: c.floods.Node, Redis: c.redis.path, Directory: c.directory, Logs: c.floods.Logs,
+		Builds: c.floods.Node, Redis: c.redis.path, Directory: c.directory, Logs: c.floods.Logs, DryRun: c.dryRun,
 	}
 	if len(t.Builds) == 0 {
 		t.Builds = []string{c.weir}
 	}
+	return t
+}
+
+// runTrial plays a row in a process and a network of its own.
+func (c *comparison) runTrial(row flood.Row, server string) (*flood.Result, error) {
 	result := new(flood.Result)
-	return result, c.runIsolated("trial", t, result)
+	return result, c.runIsolated("trial", c.newTrial(row, server), result)
 }
 
 // runIsolated runs a command of this program in a new network namespace. Argument and result travel as JSON.

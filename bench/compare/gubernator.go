@@ -24,9 +24,12 @@ func (t *target) isGubernator() bool {
 	return t.kind == gubernatorKind || t.kind == gubernatorBatchKind
 }
 
-// gubernatorVersion returns the name and version of the Gubernator in a binary.
-func gubernatorVersion(binary string) (string, error) {
-	info, err := buildinfo.ReadFile(binary)
+// gubernatorVersion returns the name and version of the Gubernator that bench/run has built.
+func (c *comparison) gubernatorVersion() (string, error) {
+	if c.dryRun {
+		return "", nil
+	}
+	info, err := buildinfo.ReadFile(c.gubernator)
 	if err != nil {
 		return "", err
 	}
@@ -35,11 +38,14 @@ func gubernatorVersion(binary string) (string, error) {
 			return "Gubernator " + strings.TrimPrefix(module.Version, "v"), nil
 		}
 	}
-	return "", fmt.Errorf("%s does not contain Gubernator", binary)
+	return "", fmt.Errorf("%s does not contain Gubernator", c.gubernator)
 }
 
 // startGubernator starts three instances for a kind of client, with "batching" or "no-batching" of the calls between them.
 func (c *comparison) startGubernator(name, kind, mode string) (*target, error) {
+	if c.dryRun {
+		return new(target), nil
+	}
 	at, err := process.FreeAddresses(3)
 	if err != nil {
 		return nil, err

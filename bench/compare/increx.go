@@ -15,12 +15,15 @@ func (c *comparison) increx() error {
 		return err
 	}
 	c.report.AddPeer(c.part, build.version)
-	own := &comparison{programs: programs{redis: build}, ctx: c.ctx, directory: c.directory}
+	own := &comparison{programs: programs{redis: build}, ctx: c.ctx, directory: c.directory, dryRun: c.dryRun}
 	redis := askedBy(client.RedisIncrex, own.redisWithReplica)
 	return c.compareLayouts(pairing{name: "INCREX", language: golang}, "weir", readmePolicy, redis, usualSteps...)
 }
 
 func (c *comparison) redisWithIncrex() (redisBuild, error) {
+	if c.dryRun {
+		return redisBuild{}, nil
+	}
 	for _, name := range c.candidates {
 		build, err := findRedis(name)
 		if err != nil {

@@ -59,6 +59,9 @@ func (c *comparison) measureGroup(group features.Group, policies string) ([]feat
 	for _, b := range builds {
 		defer b.stop()
 	}
+	if c.dryRun {
+		return nil, builds[0].startAll()
+	}
 	var cases []*featureCase
 	var sides []turns.Side
 	for _, f := range group.Features {

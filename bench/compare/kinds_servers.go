@@ -49,6 +49,16 @@ func (s *featureServers) refuses(policy string) (bool, error) {
 	return false, err
 }
 
+// startAll starts the cluster of each feature in the group.
+func (s *featureServers) startAll() error {
+	for _, f := range s.group.Features {
+		if _, err := s.serving(f.Policy); err != nil {
+			return fmt.Errorf("%s: %w", f.Name, err)
+		}
+	}
+	return nil
+}
+
 // serving returns the cluster with a policy, which it starts if necessary.
 func (s *featureServers) serving(policy string) (*target, error) {
 	if t, isRunning := s.byPolicy[policy]; isRunning {

@@ -57,6 +57,9 @@ func (c *comparison) withMillion(period string, measure func(*millionBench) erro
 		return err
 	}
 	defer b.with.stop()
+	if c.dryRun {
+		return b.dryRunJoin()
+	}
 	return measure(b)
 }
 

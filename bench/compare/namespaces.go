@@ -105,6 +105,9 @@ func (c *comparison) namespaces() error {
 		node.name = "weir with " + side.name
 		sides = append(sides, searcher{node, side.prefix})
 	}
+	if c.dryRun {
+		return c.askEachOnce([]subject{sides[0].subject(1, nil), sides[1].subject(1, nil)})
+	}
 	if err := c.compareWithSingleFile(sides[0], sides[1], sides[2]); err != nil {
 		return err
 	}

@@ -96,6 +96,9 @@ func askedBy(kind string, start starter) starter {
 
 // compare starts weir and the peer's configurations, verifies them, runs the steps, and verifies the servers' counts.
 func (c *comparison) compare(p pairing, sides []starter, steps ...step) error {
+	if c.dryRun {
+		return dryRunSides(sides)
+	}
 	p.comparison = c
 	for _, start := range sides {
 		servers, err := start()

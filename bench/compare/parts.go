@@ -18,7 +18,7 @@ var kindsPart = part{"kinds", (*comparison).kinds}
 // pageParts returns the parts of the page of results.
 func pageParts() []part {
 	return []part{
-		{"redis", (*comparison).chooseRedis},
+		{"redis", withoutNodes((*comparison).chooseRedis)},
 		{"go", withRedis((*comparison).inGo)},
 		{"tls", withRedis((*comparison).withTLS)},
 		{"single", withRedis((*comparison).singleCalls)},
@@ -42,7 +42,7 @@ func pageParts() []part {
 		{"batches", (*comparison).batches},
 		{"nodes", (*comparison).nodes},
 		{"hot", (*comparison).hotKeys},
-		{"table", (*comparison).table},
+		{"table", withoutNodes((*comparison).table)},
 	}
 }
 

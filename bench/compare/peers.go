@@ -8,7 +8,7 @@ func (c *comparison) peers() error {
 	if err != nil {
 		return err
 	}
-	version, err := gubernatorVersion(c.gubernator)
+	version, err := c.gubernatorVersion()
 	if err != nil {
 		return err
 	}

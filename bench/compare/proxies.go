@@ -23,6 +23,9 @@ func (c *comparison) proxies() error {
 	if err != nil {
 		return err
 	}
+	if c.dryRun {
+		return c.dryRunProxies(weir)
+	}
 	var results []*proxies.Result
 	var faults string
 	table := proxies.Heading
@@ -31,11 +34,9 @@ func (c *comparison) proxies() error {
 		if !c.floods.selects(row.Title()) {
 			continue
 		}
-		row.Seconds = min(row.Seconds, int(c.floods.Seconds))
-		t := proxyTrial{proxies.Trial{Row: row, Weir: weir, Files: "docs/proxies", Directory: c.directory}, c.floods.Logs}
-		result := new(proxies.Result)
-		if err := c.runIsolated("proxy-trial", t, result); err != nil {
-			return cmp.Or(c.ctx.Err(), fmt.Errorf("%s: %w", row.Title(), err))
+		result, err := c.runProxyTrial(weir, row)
+		if err != nil {
+			return err
 		}
 		fmt.Fprint(c.progress, result.Line())
 		table += result.Line()
@@ -56,6 +57,28 @@ func (c *comparison) proxies() error {
 	}
 	c.report.Sections = append(c.report.Sections, section)
 	return nil
+}
+
+// runProxyTrial plays a row in a process and a network of its own.
+func (c *comparison) runProxyTrial(weir string, row proxies.Row) (*proxies.Result, error) {
+	row.Seconds = min(row.Seconds, int(c.floods.Seconds))
+	t := proxyTrial{proxies.Trial{Row: row, Weir: weir, Files: "docs/proxies", Directory: c.directory, DryRun: c.dryRun}, c.floods.Logs}
+	result := new(proxies.Result)
+	if err := c.runIsolated("proxy-trial", t, result); err != nil {
+		return nil, cmp.Or(c.ctx.Err(), fmt.Errorf("%s: %w", row.Title(), err))
+	}
+	return result, nil
+}
+
+// dryRunProxies starts the nodes and weir proxy, both for the rows and for the table of costs.
+func (c *comparison) dryRunProxies(weir string) error {
+	for _, row := range proxies.DryRunRows() {
+		if _, err := c.runProxyTrial(weir, row); err != nil {
+			return err
+		}
+	}
+	_, err := c.costsOfProxies(weir)
+	return err
 }
 
 // proxiesSection begins with the findings and the faults.
@@ -86,7 +109,7 @@ func (c *comparison) costsOfProxies(weir string) (string, error) {
 	}
 	defer nodes.stop()
 	costs := proxies.Costs{
-		Weir: weir, Files: "docs/proxies", Directory: c.directory, Schedule: c.usual,
+		Weir: weir, Files: "docs/proxies", Directory: c.directory, Schedule: c.usual, DryRun: c.dryRun,
 		Nodes: proxies.Servers{Hosts: nodes.hosts, CPU: nodes.cpu},
 		Redis: proxies.Servers{Hosts: redis.hosts, CPU: redis.cpu},
 	}

@@ -23,6 +23,9 @@ import (
 const queuePolicy = "version: 1\nbuckets: {jobs: {limit: %d, hold: 5m, wait: 5m, queue: 10000, key: []}}\n"
 
 func (c *comparison) queues() error {
+	if c.dryRun {
+		return c.dryRunWorkshop()
+	}
 	for _, length := range []time.Duration{time.Second, 50 * time.Millisecond} {
 		if err := c.measureIdleSlots(length); err != nil {
 			return err
@@ -36,6 +39,16 @@ func (c *comparison) queues() error {
 			return err
 		}
 	}
+	return nil
+}
+
+// dryRunWorkshop starts one workshop. Those of the measurements differ only in their number of slots.
+func (c *comparison) dryRunWorkshop() error {
+	w, err := c.startWorkshop(2, time.Second)
+	if err != nil {
+		return err
+	}
+	w.stop()
 	return nil
 }
 

@@ -25,6 +25,9 @@ func (c *comparison) quotaWrites() error {
 	if err != nil {
 		return err
 	}
+	if c.dryRun {
+		return weir.askOnce(c.ctx, format)
+	}
 	run := func(fill bool, duration time.Duration) (*load.Result, error) {
 		return c.run(overHTTP(weir, format, batch, func(config *load.Config) {
 			config.Keys, config.First, config.Fill, config.Warmup, config.Duration = counters, 0, fill, 0, duration

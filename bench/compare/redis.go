@@ -17,6 +17,9 @@ import (
 
 // startRedis starts Redis, which syncs its log each second, with or without a replica.
 func (c *comparison) startRedis(replicated bool) (*target, error) {
+	if c.dryRun {
+		return new(target), nil
+	}
 	t := &target{name: "Redis", kind: client.Redis}
 	primary, err := c.addRedis(t)
 	if err == nil && replicated {
@@ -37,6 +40,9 @@ func (c *comparison) startRedis(replicated bool) (*target, error) {
 
 // startRedisCluster starts three primaries with a replica each, for a kind of client.
 func (c *comparison) startRedisCluster(kind string) (*target, error) {
+	if c.dryRun {
+		return new(target), nil
+	}
 	t := &target{name: "Redis Cluster", kind: kind}
 	if err := c.formRedisCluster(t); err != nil {
 		t.stop()

@@ -50,7 +50,7 @@ func (b redisBuild) cli() string {
 // needRedis chooses a Redis, unless an earlier part has. It adds no rows.
 func (c *comparison) needRedis() (err error) {
 	switch {
-	case c.redis.path != "":
+	case c.dryRun, c.redis.path != "":
 	case len(c.candidates) == 1:
 		c.redis, err = findRedis(c.candidates[0])
 	default:

@@ -23,6 +23,10 @@ func (c *comparison) restarts() error {
 		if err != nil {
 			return err
 		}
+		if c.dryRun {
+			defer weir.stop()
+			return c.askForMonth(weir)
+		}
 		what := fmt.Sprint("restart ", restart)
 		if restart == 0 {
 			what = report.Count(c.inTable/2) + " monthly counts"
@@ -51,6 +55,15 @@ func (c *comparison) fillMonths(weir *target, counts uint64) error {
 		config.Connections = 3
 	}))
 	return err
+}
+
+// askForMonth sends the request of [comparison.fillMonths] once.
+func (c *comparison) askForMonth(weir *target) error {
+	format, err := formatOf(sessions, period)
+	if err != nil {
+		return err
+	}
+	return weir.askOnce(c.ctx, format)
 }
 
 // measureStart lets a node run for a moment, and adds its rows.

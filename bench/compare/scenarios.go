@@ -31,6 +31,9 @@ func (c *comparison) batches() error {
 		return err
 	}
 	defer weir.stop()
+	if c.dryRun {
+		return weir.askOnce(c.ctx, format)
+	}
 	sizes := []int{1, 10, 100, 1000}
 	var subjects []subject
 	for _, n := range sizes {
@@ -73,6 +76,9 @@ func (c *comparison) nodes() error {
 		defer weir.stop()
 		subjects = append(subjects, overHTTP(weir, format, 1, verified(routes.Open)))
 	}
+	if c.dryRun {
+		return c.askEachOnce(subjects)
+	}
 	all, err := c.inTurn(c.usual, subjects...)
 	if err != nil {
 		return err
@@ -111,6 +117,9 @@ func (c *comparison) hotKeys() error {
 		uniform := overHTTP(weir, format, 1, verified(kind.route))
 		uniform.name = "weir, 3 nodes, many keys, " + kind.how
 		subjects = append(subjects, hot, uniform)
+	}
+	if c.dryRun {
+		return c.askEachOnce(subjects)
 	}
 	all, err := c.inTurn(c.usual, subjects...)
 	if err != nil {

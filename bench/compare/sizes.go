@@ -16,7 +16,7 @@ func (c *comparison) sizes() error {
 		if err != nil {
 			return err
 		}
-		trial := sizes.Trial{Binary: c.weir, Directory: directory, Nodes: nodes}
+		trial := sizes.Trial{Binary: c.weir, Directory: directory, Nodes: nodes, DryRun: c.dryRun}
 		trial.Period, trial.PeriodEnds = periodEnding(time.Now().Add(trial.Lead()))
 		result, err := trial.Run(c.ctx)
 		if err != nil {

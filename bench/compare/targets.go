@@ -17,7 +17,7 @@ import (
 )
 
 // patience is how long a target may take to become ready.
-const patience = 30 * time.Second
+var patience = process.Patience(30 * time.Second)
 
 // target is a server of one or several processes.
 type target struct {
@@ -124,12 +124,31 @@ func (p programs) startWeir(ctx context.Context, nodes int, policy string, args 
 		if err == nil {
 			err = awaitSettled(ctx, t.admin(i), nodes)
 		}
+		if err == nil {
+			err = t.awaitAPI(ctx, i)
+		}
 		if err != nil {
 			t.stop()
 			return nil, err
 		}
 	}
 	return t, nil
+}
+
+// awaitAPI waits until node i says that it is ready, at the address that its clients use.
+func (t *target) awaitAPI(ctx context.Context, i int) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	api := adminPort{t.hosts[i], t.access} // both ports serve /readyz
+	for {
+		text, err := api.get(ctx, "/readyz")
+		if err != nil || string(text) == "ready\n" {
+			return err
+		}
+		if err := sleep(ctx, 50*time.Millisecond); err != nil {
+			return fmt.Errorf("node%d is not ready: %s: %w", i+1, text, err)
+		}
+	}
 }
 
 // startWithDisks starts a cluster of a build with --snapshot.

@@ -101,6 +101,7 @@ func (c *comparison) tenant() error {
 			continue
 		}
 		t.Binary, t.Directory = binary, c.directory
+		t.DryRun = c.dryRun
 		for _, apart := range clocks {
 			t.ClocksApart = apart
 			if err := t.Run(c.ctx, c.tenants.events(), note); err != nil {

@@ -23,6 +23,7 @@ type trial struct {
 	Redis     string
 	Directory string
 	Logs      string // "": none are kept
+	DryRun    bool   // DryRun says that the trial ends once its nodes answer.
 }
 
 // trialCommand reads a trial from JSON, and writes its result.
@@ -62,6 +63,9 @@ func (t *trial) againstWeir(c *comparison, play flood.Trial) (*flood.Result, err
 		return nil, err
 	}
 	defer nodes.stop()
+	if t.DryRun {
+		return new(flood.Result), nil
+	}
 	log, err := t.createLog("client.log")
 	if err != nil {
 		return nil, err
@@ -85,14 +89,22 @@ func (t *trial) primary() int {
 	return 0
 }
 
-func (t *trial) startNodes(c *comparison, policy string) (*target, error) {
-	args := []string{"--log-level", "info", "--snapshot", filepath.Join(t.Directory, nodeName)}
-	if t.Server != flood.PrimaryName {
-		return c.startWeir(c.ctx, floodNodes, policy, args...)
+// nodeFlags returns the flags of the nodes that depend on the trial.
+func (t *trial) nodeFlags() []string {
+	flags := []string{"--log-level", "info", "--snapshot", filepath.Join(t.Directory, nodeName)}
+	if t.Server == flood.PrimaryName {
+		flags = append(flags, "--primary", fmt.Sprint("node", 1+t.primary()))
 	}
-	nodes, err := c.startWeir(c.ctx, floodNodes, policy, append(args, "--primary", fmt.Sprint("node", 1+t.primary()))...)
+	return flags
+}
+
+func (t *trial) startNodes(c *comparison, policy string) (*target, error) {
+	nodes, err := c.startWeir(c.ctx, floodNodes, policy, t.nodeFlags()...)
 	if err != nil {
 		return nil, err
+	}
+	if t.Server != flood.PrimaryName {
+		return nodes, nil
 	}
 	if err := awaitPrimary(c.ctx, nodes.admin(t.primary())); err != nil {
 		nodes.stop()

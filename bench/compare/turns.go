@@ -14,11 +14,12 @@ type subject struct {
 	servers *target
 	run     func(context.Context, load.Config) (*load.Result, error)
 	change  func(*load.Config) // adapts the configuration that all runs share
+	format  load.Format        // format is that of the requests, if the subject comes from [overHTTP].
 }
 
 // overHTTP returns a subject that sends HTTP requests to a target.
 func overHTTP(t *target, format load.Format, batch int, change func(*load.Config)) subject {
-	return subject{name: t.name, servers: t, run: load.Run, change: func(c *load.Config) {
+	return subject{name: t.name, servers: t, format: format, run: load.Run, change: func(c *load.Config) {
 		c.Batch, c.CPU = batch, t.cpu
 		c.Dial = func(worker int) (load.Caller, error) { return format.HTTP(t.hosts[worker%len(t.hosts)], batch) }
 		if change != nil {

@@ -1,8 +1,12 @@
 package process
 
 import (
+	"bytes"
+	"context"
 	"fmt"
+	"io"
 	"net"
+	"net/http"
 )
 
 // Addresses are the addresses of one node.
@@ -57,4 +61,23 @@ const nodeIsReady = " ready http="
 func serve(name string, at Addresses, args []string) []string {
 	return append([]string{"serve", "--name", name, "--log-level", "warn", "--expect", "1", "--in-memory",
 		"--http", at.HTTP, "--admin", at.Admin, "--gossip", at.Gossip, "--rpc", at.RPC}, args...)
+}
+
+// Post sends JSON to a node, and returns an error unless the answer has the status 200. Only the context limits its time.
+func Post(ctx context.Context, url string, body []byte) error {
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(body))
+	if err != nil {
+		return err
+	}
+	request.Header.Set("Content-Type", "application/json")
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	answer, err := io.ReadAll(response.Body)
+	if err == nil && response.StatusCode != http.StatusOK {
+		err = fmt.Errorf("%s has answered %s: %.300s", url, response.Status, answer)
+	}
+	return err
 }

@@ -16,6 +16,17 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// PatienceVariable names the environment variable that replaces each [Patience]. Tests set it, so that a slow machine fails none.
+const PatienceVariable = "BENCH_PATIENCE"
+
+// Patience returns how long to wait for a server. That is the usual time, unless [PatienceVariable] has a duration.
+func Patience(usual time.Duration) time.Duration {
+	if given, err := time.ParseDuration(os.Getenv(PatienceVariable)); err == nil {
+		return given
+	}
+	return usual
+}
+
 // Process is a running program.
 type Process struct {
 	name    string

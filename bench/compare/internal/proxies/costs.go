@@ -42,6 +42,7 @@ type Costs struct {
 	Directory    string // for the set-ups' files
 	Nodes, Redis Servers
 	Schedule     turns.Schedule
+	DryRun       bool // DryRun says that the comparison ends once weir proxy has passed a request.
 }
 
 // Run returns a table of results.
@@ -53,6 +54,9 @@ func (c *Costs) Run(ctx context.Context) (string, error) {
 	defer api.Close()
 	go fasthttp.Serve(api, func(*fasthttp.RequestCtx) {})
 
+	if c.DryRun {
+		return "", c.dryRun(ctx, api.Addr().String())
+	}
 	var sites []*site
 	for i, start := range []func(*site, string) error{c.startWeirProxy, c.startTraefik, c.startNginxWithWeirProxy, c.startForwardAuth} {
 		s := &site{firstVisitor: uint64(i) * 2 * visitors}
@@ -74,6 +78,16 @@ func (c *Costs) Run(ctx context.Context) (string, error) {
 		return "", err
 	}
 	return costsTable(sites, light, full), nil
+}
+
+// dryRun starts the only site that needs no other program, and waits until it passes a request.
+func (c *Costs) dryRun(ctx context.Context, api string) error {
+	s := new(site)
+	defer s.stop()
+	if err := c.startWeirProxy(s, api); err != nil {
+		return err
+	}
+	return s.await(ctx)
 }
 
 // inTurn loads the sites in turn, at a rate or as fast as they answer. The first round only warms them up.
@@ -139,19 +153,31 @@ func (s *site) stop() {
 	}
 }
 
-// verify waits for the site, and checks that one visitor gets exactly its limit, and that another has its own.
-func (s *site) verify(ctx context.Context) error {
+// await waits until the site passes a request, of a visitor that no load has.
+func (s *site) await(ctx context.Context) error {
 	format, err := load.Template("GET", "/items", "X-Forwarded-For: 2001:db8:"+load.SubnetPlaceholder+"::1\r\n", "", "")
 	if err != nil {
 		return err
 	}
 	s.callers.Connect = func(int) (load.Caller, error) { return format.HTTP(s.address, 1) }
-	abuser := s.firstVisitor + visitors
-	for deadline := time.Now().Add(patience); s.expect(abuser+1, load.Allowed) != nil; time.Sleep(100 * time.Millisecond) {
+	visitor := s.firstVisitor + visitors + 1
+	for deadline := time.Now().Add(patience); s.expect(visitor, load.Allowed) != nil; time.Sleep(100 * time.Millisecond) {
+		if _, err := s.cpu(); err != nil { // a process has ended
+			return err
+		}
 		if ctx.Err() != nil || time.Now().After(deadline) {
 			return errors.New("it passes no request")
 		}
 	}
+	return nil
+}
+
+// verify waits for the site, and checks that one visitor gets exactly its limit, and that another has its own.
+func (s *site) verify(ctx context.Context) error {
+	if err := s.await(ctx); err != nil {
+		return err
+	}
+	abuser := s.firstVisitor + visitors
 	for range visitorLimit {
 		if err := s.expect(abuser, load.Allowed); err != nil {
 			return err

@@ -3,6 +3,8 @@
 // A [Trial] uses the fixed addresses and ports of these files, so it needs a network namespace of its own.
 package proxies
 
+import "slices"
+
 // limit is what the abuser's address and its API key may each send in a trial.
 const limit = 100
 
@@ -88,5 +90,17 @@ func Rows() (rows []Row) {
 		add(proxy, all...)
 	}
 	add(hastyEnvoy, key, hung)
+	return rows
+}
+
+// DryRunRows returns one row of weir proxy for each size of a cluster and each failure policy. The nodes of all other rows have
+// the same flags as those of one of these.
+func DryRunRows() (rows []Row) {
+	for _, row := range Rows() {
+		isAlike := func(other Row) bool { return other.Nodes == row.Nodes && other.floods() == row.floods() }
+		if row.Proxy == weirProxy && !slices.ContainsFunc(rows, isAlike) {
+			rows = append(rows, row)
+		}
+	}
 	return rows
 }

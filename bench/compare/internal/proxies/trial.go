@@ -20,7 +20,7 @@ import (
 )
 
 // patience is how long a process may take to start or stop.
-const patience = 30 * time.Second
+var patience = process.Patience(30 * time.Second)
 
 // Trial plays one row.
 type Trial struct {
@@ -28,6 +28,7 @@ type Trial struct {
 	Weir      string // the binary, by its absolute path
 	Files     string // the directory with the proxies' files
 	Directory string // an empty one
+	DryRun    bool   // DryRun says that the trial ends once the proxy has passed a request.
 
 	Log    io.Writer                `json:"-"` // for the output of nodes and proxy
 	Settle func(admin string) error `json:"-"` // waits until a node is at rest
@@ -63,6 +64,9 @@ func (t *Trial) Run(ctx context.Context) (*Result, error) {
 	running.CopyOutput(t.Log)
 	if err := t.awaitProxy(ctx, running); err != nil {
 		return nil, err
+	}
+	if t.DryRun {
+		return &Result{Row: t.Row}, nil
 	}
 	result, err := t.play(ctx, nodes, api)
 	if err != nil {

@@ -14,10 +14,10 @@ import (
 	"weir/bench/compare/internal/process"
 )
 
-const (
-	zones    = 3
-	patience = 90 * time.Second // for a cluster to settle, or a node to answer
-)
+const zones = 3
+
+// patience is how long a cluster may take to settle, or a node to answer.
+var patience = process.Patience(90 * time.Second)
 
 // cluster is real nodes with default timeouts. Node i is in zone i % zones.
 type cluster struct {
@@ -66,6 +66,25 @@ func (c *cluster) start(ctx context.Context, nodes ...int) error {
 		c.show(i, true)
 	}
 	return c.settle(ctx)
+}
+
+// dryRun starts all nodes, and sends each a request of each ledger.
+func (c *cluster) dryRun(ctx context.Context, ledgers ...*ledger) error {
+	var all []int
+	for i := range c.nodes {
+		all = append(all, i)
+	}
+	if err := c.start(ctx, all...); err != nil {
+		return err
+	}
+	for _, at := range c.addresses {
+		for _, l := range ledgers {
+			if err := process.Post(ctx, "http://"+at.HTTP+"/v1/decide", l.body("take", 0, 1)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // show returns when the calls under way have ended.

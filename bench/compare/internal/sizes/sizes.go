@@ -33,6 +33,7 @@ type Trial struct {
 	Binary    string
 	Directory string // for its files
 	Nodes     int
+	DryRun    bool // DryRun says that the trial ends once its nodes have answered.
 
 	// The reported bucket has periods of this length, of which one ends at PeriodEnds. That must be [Trial.Lead] ahead.
 	Period     time.Duration
@@ -89,6 +90,9 @@ func (t Trial) Run(ctx context.Context) (Result, error) {
 	}
 	defer func() { c.kill(c.running()...) }()
 	r := &run{Trial: t, cluster: c, ctx: ctx, result: Result{Nodes: t.Nodes}, ledgers: []*ledger{newLedger("light", regulars)}}
+	if t.DryRun {
+		return r.result, c.dryRun(ctx, r.ledgers...)
+	}
 	for _, step := range []func() error{
 		r.underLoad(r.startAll), r.idle, r.underLoad(r.decisions), r.underLoad(r.restartEach), r.underLoad(r.loseNode), r.underLoad(r.loseZone),
 	} {

@@ -38,6 +38,9 @@ type Tenant struct {
 	Counts            int
 	Primary           bool
 	ClocksApart       time.Duration // unless it is 0, Binary must come from [process.BuildWithClock]
+
+	// DryRun says that the trial ends once its nodes have answered, and plays no event.
+	DryRun bool `json:"-"`
 }
 
 // Title names the trial.
@@ -89,6 +92,9 @@ func (t Tenant) playOnNewNodes(ctx context.Context, events []event, done func(Af
 	}
 	defer os.RemoveAll(r.directory)
 	defer func() { r.kill(r.running()...) }()
+	if t.DryRun {
+		return len(events), r.dryRun(ctx, r.other, r.large)
+	}
 	if err := r.fill(ctx, t.Counts/countsOfKey[t.Kind]); err != nil {
 		return 0, err
 	}
