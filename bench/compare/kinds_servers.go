@@ -95,12 +95,8 @@ func (s *featureServers) startNodes(policy string) (*target, error) {
 	if s.group.Interface == features.Envoy {
 		flags = append(flags, "--envoy-config", filepath.Join(s.policies, features.EnvoyConfig))
 		p.startNode = func(_ int, name string, at process.Addresses, args ...string) (*process.Process, error) {
-			free, err := process.FreeAddresses(1)
-			if err != nil {
-				return nil, err
-			}
-			envoyPorts = append(envoyPorts, free[0].HTTP)
-			return process.StartNode(s.build, name, at, append(args, "--envoy", free[0].HTTP)...)
+			envoyPorts = append(envoyPorts, at.Envoy)
+			return process.StartNode(s.build, name, at, append(args, "--envoy", at.Envoy)...)
 		}
 	}
 	t, err := p.startWeir(s.ctx, s.group.Nodes, filepath.Join(s.policies, policy), flags...)

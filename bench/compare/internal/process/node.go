@@ -10,7 +10,11 @@ import (
 )
 
 // Addresses are the addresses of one node.
-type Addresses struct{ HTTP, Admin, Gossip, RPC string }
+type Addresses struct {
+	HTTP, Admin, Gossip, RPC string
+	// Envoy is for a caller that adds the flag --envoy. [StartNode] does not use it.
+	Envoy string
+}
 
 // FreeAddresses chooses free ports for n nodes. If another process takes one first, the node fails to
 // start.
@@ -40,7 +44,7 @@ func FreeAddresses(n int) ([]Addresses, error) {
 	chosen := make([]Addresses, n)
 	for i := range chosen {
 		a := &chosen[i]
-		for _, field := range []*string{&a.HTTP, &a.Admin, &a.Gossip, &a.RPC} {
+		for _, field := range []*string{&a.HTTP, &a.Admin, &a.Gossip, &a.RPC, &a.Envoy} {
 			var err error
 			if *field, err = hold(); err != nil {
 				return nil, err
