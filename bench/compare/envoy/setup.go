@@ -27,7 +27,8 @@ const (
 	originalNetwork = "127.9.8."
 )
 
-const startTimeout = 30 * time.Second
+// startTimeout is how long a process may take to become ready. The test raises it.
+var startTimeout = 30 * time.Second
 
 func (s *setup) address(host, port int) string { return fmt.Sprintf("%s%d:%d", s.network, host, port) }
 
