@@ -77,7 +77,13 @@ func TestFileWithTooManyValuesIsRefusedBeforeItIsExpanded(t *testing.T) {
 }
 
 func TestKindOfAFileIsFoundWithoutExpandingIt(t *testing.T) {
-	for fields, want := range map[string]bool{"'domain': version\n": true, "'version': 1\ndomain: shop\n": false} {
+	for fields, want := range map[string]bool{
+		"'domain': version\n":                            true,
+		"'version': 1\ndomain: shop\n":                   false,
+		"<<: {domain: shop}\n":                           true,
+		"x: &x {version: 1}\n<<: [{domain: shop}, *x]\n": false,
+		"<<: &self {<<: *self, domain: shop}\n":          true,
+	} {
 		source := []byte(fields + nestedAliases(16))
 		expectNoExpansion(t, fields, func() {
 			if got := file.IsDomain(source); got != want {

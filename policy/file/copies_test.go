@@ -49,6 +49,7 @@ func TestCopiesOfAliasesAndMergeKeys(t *testing.T) {
 		"a: &a {b: 1}\nd: {<<: [*a, *a], b: 2}":        6 + 2,
 		"a: {<<: {<<: {b: 1, c: 2}, d: 3}}":            2 + 3,
 		"a: &a {<<: {b: 1}}\nc: *a":                    1 + 5 + 1,
+		"a: {!!merge x: {b: 1, c: 2}}":                 2,
 		"a: &a [*a]":                                   0,
 	} {
 		if got := copiesIn([]byte(source)); got != want {

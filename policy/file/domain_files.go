@@ -1,6 +1,7 @@
 package file
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -75,9 +76,30 @@ func IsDomain(source []byte) bool {
 	if document == nil || document.Content[0].Kind != yaml.MappingNode {
 		return false
 	}
-	names := make(map[string]bool)
-	for field := range slices.Chunk(document.Content[0].Content, 2) {
-		names[field[0].Value] = true
-	}
+	names := fieldNames(document.Content[0])
 	return !names["version"] && slices.ContainsFunc(domainFields, func(name string) bool { return names[name] })
+}
+
+// fieldNames returns the names of a mapping's fields, including those that merge keys add. It visits each node at most once.
+func fieldNames(mapping *yaml.Node) map[string]bool {
+	names := make(map[string]bool)
+	visited := make(map[*yaml.Node]bool)
+	for pending := []*yaml.Node{mapping}; len(pending) > 0; pending = pending[1:] {
+		n := cmp.Or(pending[0].Alias, pending[0])
+		if visited[n] {
+			continue
+		}
+		visited[n] = true
+		if n.Kind == yaml.SequenceNode { // A merge key can have a list of mappings.
+			pending = append(pending, n.Content...)
+			continue
+		}
+		for field := range slices.Chunk(n.Content, 2) {
+			if isMergeKey(field[0]) {
+				pending = append(pending, field[1])
+			}
+			names[field[0].Value] = true
+		}
+	}
+	return names
 }

@@ -56,8 +56,8 @@ func (p *folderParser) refuseLargest() {
 
 // copiesIn returns how many values the aliases and merge keys of a policy copy when it is read.
 func copiesIn(source []byte) int {
-	mayCopy := bytes.Contains(source, []byte("&")) || bytes.Contains(source, []byte("<<"))
-	if !mayCopy { // Most files need not be parsed twice.
+	// An anchor begins with &, and a merge key with < or with the ! of a tag.
+	if !bytes.ContainsAny(source, "&<!") { // Most files need not be parsed twice.
 		return 0
 	}
 	copies := countCopies(source)
