@@ -11,6 +11,7 @@ import (
 
 	"weir/node"
 	"weir/node/daemon"
+	"weir/tests/kit/heap"
 	"weir/tests/kit/nodetest"
 	"weir/tests/kit/testclock"
 )
@@ -40,6 +41,7 @@ func same(t *testing.T, what, got, want string) {
 
 // command runs weir in this process, and returns its exit status and output.
 func command(args ...string) (status int, stdout, stderr string) {
+	defer heap.CollectSeldom() // weir serve replaces the memory limit of the process, even if it cannot start.
 	var out, err bytes.Buffer
 	done := make(chan int, 1)
 	go func() { done <- run(args, &out, &err) }()
