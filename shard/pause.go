@@ -22,11 +22,11 @@ const (
 )
 
 // pause returns how long a waiter should pause before it asks again. unserved is the number of waiters ahead of it for which
-// no slot is free.
-func (r *slotRow) pause(o occupancy, ahead []waiter, unserved int64) time.Duration {
+// no slot is free. No turn has come in the queue after stillSince.
+func (r *slotRow) pause(o occupancy, ahead []waiter, unserved, stillSince int64) time.Duration {
 	limit := r.check.Rule.Limit()
 	// The pause is an eighth of the expected wait. The first waiter asks more often, because its slot is idle until it asks.
-	expected := r.timePerTurn(o) / 32 * time.Duration(4*unserved+1)
+	expected := r.timePerTurn(o, stillSince) / 32 * time.Duration(4*unserved+1)
 	least := shortestPause + shortestJob*time.Duration(unserved)/time.Duration(limit)
 	pause := min(max(expected, least), longestPause)
 	if free := limit - o.used; pause > watchfulPause && !outlast(ahead, free, r.now+int64(pause)) {
@@ -35,15 +35,16 @@ func (r *slotRow) pause(o occupancy, ahead []waiter, unserved int64) time.Durati
 	return pause
 }
 
-// timePerTurn guesses the time between two releases, from how long the present occupants have had their slots.
-func (r *slotRow) timePerTurn(o occupancy) time.Duration {
+// timePerTurn guesses the time between two releases, from how long the present occupants have had their slots. A renewal makes an
+// occupant seem new, so none counts as younger than the queue's last turn.
+func (r *slotRow) timePerTurn(o occupancy, stillSince int64) time.Duration {
 	if o.used == 0 {
 		return 0
 	}
-	youngest := r.expiry() - o.last
-	oldest := r.expiry() - o.first
+	youngest := max(r.expiry()-o.last, r.now-stillSince)
+	oldest := max(r.expiry()-o.first, r.now-stillSince)
 	guess := time.Duration(min(youngest, oldest/r.check.Rule.Limit()))
-	return min(max(guess, 0), 32*longestPause) // An edit of hold can make an age negative.
+	return min(guess, 32*longestPause)
 }
 
 // outlast reports whether at least n of the places last beyond an instant.
