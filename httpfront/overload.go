@@ -26,10 +26,16 @@ func (f *Front) drop() *server.Problem {
 	return overloaded()
 }
 
-// dropTakes leaves the takes of a list undecided. Other actions still apply, because clients do not repeat all of them.
-func (f *Front) dropTakes(items []limiter.Item) {
+// mustDrop reports whether a request stays undecided if its client has stopped waiting. A take would spend in vain. The renewal of a
+// lease may have been overtaken by its release, and would then occupy a slot again. Other requests still apply, because clients do
+// not repeat all of them.
+func mustDrop(takes, renews bool, hold string) bool { return takes || renews && policy.IsLease(hold) }
+
+// dropAbandoned applies [mustDrop] to a list whose client has stopped waiting.
+func (f *Front) dropAbandoned(items []limiter.Item) {
 	for i := range items {
-		if item := &items[i]; isValidTake(item) {
+		item := &items[i]
+		if r := item.Request; item.Err == nil && mustDrop(isTake(r.Action), r.Action == "renew", r.Hold) {
 			item.Err = f.drop()
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"weir/internal/timing"
 	"weir/leaky"
 	"weir/tests/kit/apitest"
+	"weir/tests/kit/fronttest"
 )
 
 const queuedRules = `version: 1
@@ -75,6 +76,29 @@ func TestDropsOnlyStaleTakesWhoseCallersHaveLeft(t *testing.T) {
 			running.Finish()
 			next := begin(w, caller, c.nextPath, c.next).Receive().Body
 			same(t, c.path+" "+c.body, fmt.Sprint(n.Front.(*Front).config.Queue.Dropped.Load(), " ", remainingUnits.FindStringSubmatch(next)[1]), c.want)
+		})
+	}
+}
+
+// The release has overtaken a renewal, which waited at a node that stood still.
+func TestAbandonedRenewalOfALeaseOccupiesNoSlot(t *testing.T) {
+	for path, request := range map[string]string{
+		"/v1/decide": `{"buckets":["slots"],"caller":{"ip":"192.0.2.1"}`,
+		"/v1/check":  `{"checks":[{"key":"k","limit":9,"hold":"1h"}]`,
+	} {
+		virtually(t, func(t *testing.T, w *world) {
+			q := admission.NewSized(1, func() bool { return false })
+			n := w.Together(setup{Rules: "version: 1\nbuckets: {slots: {limit: 9, hold: 1h}}", Queue: q}, "n1")[0]
+			taken := n.SendAs("POST", n.API+path, request+"}", "Content-Type", "application/json", "Weir-Renews", "true")
+			held := request + `,"hold":"` + fronttest.Parse[struct{ Hold string }](t, taken.Body).Hold + `"`
+			begin(w, caller, path, held+`,"action":"release"}`).Receive()
+			running := q.Join(admission.Call{})
+			begin(w, caller, path, held+`,"action":"renew"}`).Close()
+			time.Sleep(time.Second)
+			running.Finish()
+			synctest.Wait()
+			peek := begin(w, caller, path, request+`,"action":"peek"}`).Receive().Body
+			same(t, "free slots at "+path, remainingUnits.FindStringSubmatch(peek)[1], "9")
 		})
 	}
 }

@@ -16,6 +16,9 @@ import (
 // policy chooses.
 func (d *Decision) appendFields(form policy.RateLimitFields, plan *policy.Plan, results []txn.Outcome, refusal int) {
 	shown := describable(plan, results, refusal)
+	if form == policy.Fields06 && refusal < 0 { // This form cannot say that a limit is one of concurrent requests.
+		shown = slices.DeleteFunc(shown, func(i int) bool { return plan.Checks[i].Rule.Traits().Tickets })
+	}
 	if len(shown) == 0 {
 		return
 	}

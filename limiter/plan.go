@@ -96,6 +96,7 @@ func (l *Limiter) runPlans(ctx context.Context, p *engine.InForce, b *Batch, ite
 		item.txn.Action = item.plan.Action
 		item.txn.Checks = item.plan.Checks
 		item.txn.Leading = item.plan.Leading
+		item.txn.IsRetry = item.Request.Try.IsRetry && item.Request.Place == "" // A waiter's slots are freed when its wait ends.
 		if item.isWatched() {
 			item.watchThresholds()
 			item.liftLimits()

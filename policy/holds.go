@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"cmp"
 	"encoding/binary"
 	"encoding/hex"
 	"errors"
@@ -23,6 +24,14 @@ const (
 
 // isSlots reports whether the rule is a concurrency limit.
 func isSlots(rule leaky.Rule) bool { return rule.Traits().Tickets }
+
+// Try describes one try of a take. A sender tries again if it gets no answer, and must not get further slots by that.
+type Try struct {
+	// Ticket is the same in all tries of the take. If it is 0, the take gets a random one.
+	Ticket uint64
+	// IsRetry says that an earlier try may have taken slots. A refusal then frees them.
+	IsRetry bool
+}
 
 // Holds makes and reads holds. It is a keyed hash that all nodes share.
 type Holds func(text string) uint64
@@ -53,16 +62,16 @@ func (h Holds) tag(ticket uint64, c *leaky.Check) uint32 {
 	return uint32(h(string(b[:])))
 }
 
-// SetTickets gives a new ticket to the checks of slots. For a release or a renewal, it gives them the ticket of the hold instead.
-// An error describes the problem with the hold.
-func (h Holds) SetTickets(checks []leaky.Check, action leaky.Action, hold string) error {
+// SetTickets gives the ticket of a take's try to the checks of slots. For a release or a renewal, it gives them the ticket of the hold
+// instead. An error describes the problem with the hold.
+func (h Holds) SetTickets(checks []leaky.Check, action leaky.Action, hold string, try Try) error {
 	switch {
 	case action == leaky.Release || action == leaky.Renew:
 		return h.redeem(checks, hold)
 	case hold != "":
 		return errors.New("only the actions release and renew have one")
 	case action.Takes():
-		ticket := leaky.NewTicket()
+		ticket := cmp.Or(try.Ticket, leaky.NewTicket())
 		for i := range checks {
 			if isSlots(checks[i].Rule) {
 				checks[i].Ticket = ticket
@@ -72,17 +81,36 @@ func (h Holds) SetTickets(checks []leaky.Check, action leaky.Action, hold string
 	return nil
 }
 
+// parseHold returns the ticket of a hold or a place, and the words that follow it. It returns 0 and nil if the text is malformed.
+func parseHold(hold string) (ticket uint64, words []uint32) {
+	if len(hold) > maxHold {
+		return 0, nil
+	}
+	b, err := hex.DecodeString(hold)
+	if err != nil || len(b) <= ticketBytes || len(b)%tagBytes != 0 {
+		return 0, nil
+	}
+	words = make([]uint32, 0, (len(b)-ticketBytes)/tagBytes)
+	for word := range slices.Chunk(b[ticketBytes:], tagBytes) {
+		words = append(words, binary.BigEndian.Uint32(word))
+	}
+	return binary.BigEndian.Uint64(b), words
+}
+
+// IsLease reports whether a hold is that of a lease, see [leaky.IsLease].
+func IsLease(hold string) bool {
+	ticket, _ := parseHold(hold)
+	return leaky.IsLease(ticket)
+}
+
 // redeem gives the hold's ticket to each check for which the hold has a tag. Since the take, an edit may have added buckets to
 // the route, or removed some. But if a check lacks a tag and a tag lacks a check, the hold probably belongs to another request.
 func (h Holds) redeem(checks []leaky.Check, hold string) error {
-	b, err := hex.DecodeString(hold)
-	if err != nil || len(b) <= ticketBytes || len(b)%tagBytes != 0 || len(hold) > maxHold {
+	ticket, words := parseHold(hold)
+	if words == nil {
 		return errors.New("missing or malformed; send the hold that the take has answered")
 	}
-	ticket, tags := binary.BigEndian.Uint64(b), make([]uint32, 0, 8)
-	for tag := range slices.Chunk(b[ticketBytes:], tagBytes) {
-		tags = append(tags, binary.BigEndian.Uint32(tag))
-	}
+	tags, _ := cutJoins(words) // A waiter that leaves sends its place as the hold.
 	slots, held := 0, 0
 	for i := range checks {
 		if c := &checks[i]; isSlots(c.Rule) {

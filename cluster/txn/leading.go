@@ -15,7 +15,7 @@ func (e *Executor) takeLeadingFirst(ctx context.Context, txns []*Txn, opts Optio
 	heads := make([]*Txn, len(txns))
 	for i, t := range txns {
 		heads[i] = &halves[2*i]
-		*heads[i] = Txn{Action: leaky.Take, Checks: t.Checks[:t.Leading], Outcomes: t.Outcomes[:t.Leading]}
+		*heads[i] = Txn{Action: leaky.Take, Checks: t.Checks[:t.Leading], Outcomes: t.Outcomes[:t.Leading], IsRetry: t.IsRetry}
 	}
 	first := opts
 	first.MoreFollows = true
@@ -23,18 +23,21 @@ func (e *Executor) takeLeadingFirst(ctx context.Context, txns []*Txn, opts Optio
 
 	tails := make([]*Txn, 0, len(txns))
 	for i, t := range txns {
+		halves[2*i+1] = Txn{Action: leaky.TakeAll, Checks: t.Checks[t.Leading:], Outcomes: t.Outcomes[t.Leading:], IsRetry: t.IsRetry}
 		if !heads[i].refused {
-			halves[2*i+1] = Txn{Action: leaky.TakeAll, Checks: t.Checks[t.Leading:], Outcomes: t.Outcomes[t.Leading:]}
 			tails = append(tails, &halves[2*i+1])
 		}
 	}
 	e.takeAll(ctx, tails, opts)
 
+	both := make([]*Txn, 0, len(halves))
 	for i, t := range txns {
-		t.refused = heads[i].refused || halves[2*i+1].refused
-		heads[i].refused = t.refused // releaseRefused must also free the slots of the leading checks.
+		head, tail := heads[i], &halves[2*i+1]
+		t.refused = head.refused || tail.refused
+		head.refused, tail.refused = t.refused, t.refused // releaseRefused must free the slots of both halves.
+		both = append(both, head, tail)
 	}
-	e.releaseRefused(ctx, append(tails, heads...), opts)
+	e.releaseRefused(ctx, both, opts)
 	for i, t := range txns {
 		t.Degraded = heads[i].Degraded || halves[2*i+1].Degraded
 		for n := range t.Leading {

@@ -50,6 +50,9 @@ func (t *Txn) mayOccupy(i int) bool {
 	if t.Checks[i].Queuing.KeepsPlace { // Such a check takes nothing, and a release would end its place.
 		return false
 	}
+	if t.IsRetry {
+		return true
+	}
 	if t.Degraded {
 		return o.Cause == Unreachable || o.Allowed
 	}

@@ -30,6 +30,8 @@ type Txn struct {
 	Leading int
 	Action  leaky.Action
 	Each    bool // Each makes every check a group of its own, so that a Take goes on after a refusal.
+	// IsRetry says that an earlier try, whose answer was lost, may have taken slots with the same ticket.
+	IsRetry bool
 
 	// [Executor.Run] sets the fields below.
 	Degraded bool      // Degraded is true if a failure may have made the outcomes less exact.

@@ -16,7 +16,7 @@ type slotAnswer struct {
 	Place, Hold       string
 }
 
-// askForSlots sends a request of each account to a node, as a client that can queue. fields returns its further fields.
+// askForSlots sends a request of each account to a node, as a client that can queue and takes leases. fields returns its further fields.
 func (c *company) askForSlots(node int, fields func(account int) string) []slotAnswer {
 	c.T.Helper()
 	var requests []string
@@ -28,6 +28,7 @@ func (c *company) askForSlots(node int, fields func(account int) string) []slotA
 	same(c.T, "error", err, nil)
 	r.Header.Set("Content-Type", "application/json")
 	r.Header.Set("Weir-Can-Queue", "true")
+	r.Header.Set("Weir-Renews", "true")
 	_, answer := nodetest.ReadAnswer(c.HTTP.Do(r))
 	var answers []slotAnswer
 	same(c.T, answer, json.Unmarshal([]byte(answer), &answers), nil)
@@ -35,7 +36,7 @@ func (c *company) askForSlots(node int, fields func(account int) string) []slotA
 }
 
 // queueInMixedCluster checks that requests wait for a slot, whichever versions the asked node and the holder have. Each node must
-// accept the places of the other version.
+// accept the places of the other version, which differ if a request has two queues.
 func queueInMixedCluster(t *testing.T, old, current version) {
 	const rules = "version: 1\nbuckets: {exports: {limit: 1, hold: 1d, wait: 1d}}\nroutes: {GET /: [exports]}"
 	c := newCompany(t)
