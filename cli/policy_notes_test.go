@@ -123,3 +123,34 @@ func TestCheckNotesKeysThatCountSmallerNetworksThanItSeems(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckNotesASharedQueueThatOneCallerCanFill(t *testing.T) {
+	const rules = `version: 1
+buckets:
+  own: {limit: 2, hold: 5m}
+  exports: {limit: 3, hold: 5m, wait: 30s, key: []}
+routes: {GET /a: [exports], GET /b: [own, exports]}
+`
+	const note = `p.yaml: note: one caller can take all places in the queue of "exports", as on "GET /a"; ` +
+		`also list slots for each caller there, such as own: {limit: 2, hold: 5m, wait: 30s}` + "\n"
+	const withOwn = "[own, exports],"
+	for _, tt := range []struct {
+		edits []string
+		want  string
+	}{
+		{nil, note},
+		{[]string{"key: []", "key: [params.model]"}, note},
+		{[]string{"key: []", "key: [params.key]"}, ""},
+		{[]string{", key: []", ""}, ""},
+		{[]string{" wait: 30s,", ""}, ""},
+		{[]string{"[exports],", withOwn}, ""},
+		{[]string{"[exports],", withOwn, "5m}", "5m, wait: 30s, key: [params.org]}"}, ""},
+		{[]string{"[exports],", withOwn, "5m}", "5m, key: []}"}, note},
+		{[]string{"[exports],", withOwn, "5m}", "5m, enforce: false}"}, note},
+		{[]string{"[exports],", withOwn, "hold: 5m}", "window: 5m}"}, note},
+	} {
+		var out strings.Builder
+		noteSharedQueues(&out, "p.yaml", &nodetest.ParsePolicy(t, strings.NewReplacer(tt.edits...).Replace(rules)).Namespace)
+		same(t, strings.Join(tt.edits, " "), out.String(), tt.want)
+	}
+}
