@@ -41,11 +41,12 @@ type nodePool struct {
 	primary *node   // primary is the node that has last claimed to be the primary, or nil if none has or it no longer does.
 
 	// active is the time of the latest timeout, or of the latest call that has followed it without a pause of idleAfter.
-	active      time.Time
-	timeout     time.Duration   // timeout is that of the client.
-	testEnds    time.Time       // testEnds is the time by which some test should end. It is zero if no test has begun since one ended.
-	tests       context.Context // tests is the context of all tests. It is nil before the first test, and after Close.
-	cancelTests context.CancelFunc
+	active   time.Time
+	timeout  time.Duration // timeout is that of the client.
+	testEnds time.Time     // testEnds is the time by which some test should end. It is zero if no test has begun since one ended.
+	// background is the context of tests and repeated releases. It is nil before its first use, and after Close.
+	background       context.Context
+	cancelBackground context.CancelFunc
 }
 
 // A call tries the nodes by rank, the lowest first. The rank of any other healthy node is its number of calls under way.
