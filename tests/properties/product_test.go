@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"math"
+	"math/rand/v2"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"weir/cluster"
+	"weir/leaky"
 	"weir/limiter"
 	"weir/limiter/customers"
 	"weir/limiter/customers/preview"
@@ -221,6 +223,9 @@ func (p *product) decide(requests []model.Request) (decisions []model.Decision) 
 	for _, r := range requests {
 		request := policy.Request{Namespace: r.Namespace}
 		p.must(json.Unmarshal([]byte(toJSON(r)), &request))
+		if r.Try.Renews {
+			request.Try.Ticket = leaky.TicketFrom(rand.Uint64(), true)
+		}
 		batch.Add(&request)
 	}
 	p.next().DecideBatch(p.t.Context(), &batch)

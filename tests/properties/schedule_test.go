@@ -39,6 +39,7 @@ func TestLimiterAnswersLikeTheModel(t *testing.T) {
 			view = three
 		}
 		s := startSchedule(t, view, draw, d)
+		s.takesLeases = d.oneIn(2)
 		for _, step := range steps {
 			s.dice = newDice(seed, step)
 			s.step()
@@ -95,6 +96,8 @@ type schedule struct {
 	taken     []receipt
 	isPlain   bool // requests bring no flags, limits or billing days
 	isHurried bool // no minute passes before a change
+	// takesLeases makes half of the takes promise renewals. Such a schedule often ends early.
+	takesLeases bool
 
 	holds map[string]string // the product's holds and receipts by the model's
 }
@@ -133,6 +136,9 @@ func (s *schedule) step() {
 		steps = append(steps, slices.Repeat([]func(){s.changeNamespace}, 4)...)
 		steps = append(steps, s.askAstray, s.askOutside)
 	}
+	if s.takesLeases && s.hasKind(model.Hold) {
+		steps = append(steps, slices.Repeat([]func(){s.runJob}, 4)...)
+	}
 	pick(s.dice, steps...)()
 }
 
@@ -157,6 +163,9 @@ func (s *schedule) decide(requests ...model.Request) []model.Decision {
 		requests[i].Limits = nil
 		requests[i].BillingDay = 0
 	}
+	for i := 0; s.takesLeases && i < len(requests); i++ {
+		requests[i].Try.Renews = s.oneIn(2)
+	}
 	sent := slices.Clone(requests)
 	for i, r := range requests {
 		sent[i].Hold = s.holds[r.Hold]
@@ -168,7 +177,7 @@ func (s *schedule) decide(requests ...model.Request) []model.Decision {
 	got := s.product.decide(sent)
 	var refused []model.Request
 	for i, r := range requests {
-		s.note("%d/%d in %s: %s", i+1, len(requests), fileName(r.Namespace), toJSON(r))
+		s.note("%d/%d in %s: %s %+v", i+1, len(requests), fileName(r.Namespace), toJSON(r), r.Try)
 		want := s.model.Decide(r)
 		if want.Hold != "" && got[i].Hold != "" {
 			s.holds[want.Hold] = got[i].Hold

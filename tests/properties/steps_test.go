@@ -94,6 +94,31 @@ func (s *schedule) settle() {
 	s.decide(r)
 }
 
+// runJob takes slots, and lets a rival peek at them between the job's renewals. The job's process may pause, or die for a while.
+func (s *schedule) runJob() {
+	r := s.request(s.policy.Files, s.customer)
+	r.Action = model.Take
+	hold := s.decide(r)[0].Hold
+	peek, renewal := r, r
+	peek.Action = model.Peek
+	renewal.Action, renewal.Hold = model.Renew, hold
+	for i := 0; hold != "" && i < 3; i++ {
+		for _, silence := range pick(s.dice, silences...) {
+			s.advance(silence)
+			s.decide(peek)
+		}
+		s.decide(renewal)
+	}
+}
+
+// silences has the times between a rival's requests, up to a job's next renewal. The first three cost the job no slot.
+var silences = [][]time.Duration{
+	{3 * time.Second},
+	{5001 * time.Millisecond, 4999 * time.Millisecond},
+	{30 * time.Second, 3 * time.Second},
+	{10001 * time.Millisecond, 5 * time.Second},
+}
+
 // duration mostly returns a wait of the last decision, or a millisecond less: answers change there.
 func (s *schedule) duration() time.Duration {
 	choices := []time.Duration{time.Millisecond, 700 * time.Millisecond, 20 * time.Second}

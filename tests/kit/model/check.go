@@ -23,6 +23,7 @@ type check struct {
 	now      time.Time
 	count    *count
 	period   *period // nil for other kinds
+	leases   *leases
 	terms    terms
 	limit    limit
 	brought  limit // by the request's own flags and limits, whatever weir remembers
@@ -40,7 +41,7 @@ type check struct {
 
 // newCheck finds the count, the period and the limit.
 func (w *Weir) newCheck(b *Bucket, k key, r *Request, cost int64) *check {
-	c := &check{Bucket: b, now: w.now, count: w.countOf(b, k), terms: w.termsOf(b, k), cost: cost}
+	c := &check{Bucket: b, now: w.now, count: w.countOf(b, k), leases: &w.leases, terms: w.termsOf(b, k), cost: cost}
 	if !r.Action.asks() { // an operator's block does not keep a request from being settled
 		c.terms.blockedUntil = time.Time{}
 	}
@@ -73,6 +74,9 @@ func (w *Weir) newCheck(b *Bucket, k key, r *Request, cost int64) *check {
 
 // open brings the count up to date.
 func (c *check) open(hold string) {
+	if c.Kind == Hold {
+		c.lapse()
+	}
 	if c.Kind == Window {
 		if c.leavesShare() {
 			c.limit.drains = c.count.level.drains
@@ -210,9 +214,10 @@ func (c *check) release() Result {
 	return c.state()
 }
 
-// renew keeps the request's slot for another hold. It is refused if the slot has expired.
+// renew keeps the request's slot for another hold. It is refused if the slot has expired, but an enforced lease gets a new one.
 func (c *check) renew() Result {
-	held := c.counter.(*book).release()
+	b := c.counter.(*book)
+	held := b.release() || c.leases.holds[b.hold] && !c.Shadow
 	if held {
 		c.counter.charge(1)
 	}

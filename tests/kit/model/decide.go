@@ -36,6 +36,7 @@ func (w *Weir) Decide(r Request) Decision {
 			c.draft(&r)
 		}
 	}
+	w.leases.noteArrival(checks, w.now)
 	switch r.Action {
 	case Take:
 		return w.take(checks, &r)

@@ -19,6 +19,7 @@
 //	check.go       each action in one bucket          the same
 //	window.go      rate limits                        concepts.md, "Rate limits"
 //	ledger.go      all other kinds                    concepts.md, "Kinds of limit"
+//	lease.go       slots that lapse                   policy.md, "Concurrency"
 //	penalty.go     block_for                          policy.md, "Penalties"
 //	calendar.go    the ends of periods                policy.md, "Periods"
 //	period.go      a customer's running period        policy.md, "Billing days"

@@ -188,7 +188,8 @@ func (c *count) wasCutShort(at time.Time, b *Bucket) bool {
 }
 
 // Unsure reports whether weir may have chosen another period than the model, or have moved a share earlier. See
-// choose, wasCutShort, checkNames, isFading, regroups, returnsEdited, mayMoveShare and mayReturnLater.
+// choose, wasCutShort, checkNames, isFading, regroups, returnsEdited, mayMoveShare and mayReturnLater. It also reports
+// whether a lease may have lapsed, see lapse.
 func (w *Weir) Unsure() bool {
 	return w.unsure || slices.ContainsFunc(w.counts, func(c *count) bool { return c.unsure })
 }

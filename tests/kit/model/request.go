@@ -39,6 +39,13 @@ type Request struct {
 
 	// Namespace is the NAME of the prefix /ns/NAME, or empty for a request without one.
 	Namespace string `json:"-"`
+	// Try has what the headers of the call say.
+	Try Try `json:"-"`
+}
+
+// Try describes how a take is sent.
+type Try struct {
+	Renews bool // Renews stands for the header Weir-Renews, which makes the take's slots a lease.
 }
 
 // Caller is who sends a request. It always has an address.

@@ -18,6 +18,7 @@ type Weir struct {
 	holds     map[string][]*count // in which each hold has a slot
 	receipts  map[string]*check   // of the take that has answered each
 	hadPlans  map[string]bool     // the buckets in which a plan has ever had a window of its own
+	leases    leases
 	notices   []Notice
 	unsure    bool // see [Weir.Unsure]
 }
@@ -26,6 +27,7 @@ type Weir struct {
 func New(f Folder, now time.Time) *Weir {
 	w := &Weir{now: now, calendars: make(map[string]Calendar), holds: make(map[string][]*count), penalties: make(map[penaltyKey]*penalty)}
 	w.receipts = make(map[string]*check)
+	w.leases.holds = make(map[string]bool)
 	w.hadPlans = make(map[string]bool)
 	w.barred = make(map[key]time.Time)
 	w.policy = new(Joined)
@@ -79,6 +81,8 @@ type count struct {
 	periods []*period // of a quota, in the order of their first use
 	penalty *penalty
 	unsure  bool // see [Weir.Unsure]
+
+	arrivals []time.Time // arrivals has the instants at which requests have reached the count's slots.
 }
 
 // identity returns all that an edit must keep for a bucket to keep its counts. Otherwise they begin anew, and the
