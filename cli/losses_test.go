@@ -85,6 +85,11 @@ func afterEachLoss(t *testing.T, fields string, test func(c withCustomers)) {
 			lose(c, dir)
 			c = startStored(t, oneQuota, dir, c.Clock)
 			c.spend("acme", 1000, fields)
+			defer func() {
+				if t.Failed() {
+					t.Log("the list: ", c.run("usage"))
+				}
+			}()
 			nodetest.Eventually(t, "the list is incomplete", func() bool { return c.doubts("usage") == "1["+cause+"]" })
 			test(c)
 		})

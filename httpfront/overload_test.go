@@ -90,7 +90,7 @@ func TestAbandonedRenewalOfALeaseOccupiesNoSlot(t *testing.T) {
 			q := admission.NewSized(1, func() bool { return false })
 			n := w.Together(setup{Rules: "version: 1\nbuckets: {slots: {limit: 9, hold: 1h}}", Queue: q}, "n1")[0]
 			taken := n.SendAs("POST", n.API+path, request+"}", "Content-Type", "application/json", "Weir-Renews", "true")
-			held := request + `,"hold":"` + fronttest.Parse[struct{ Hold string }](t, taken.Body).Hold + `"`
+			held := request + `,"hold":"` + fronttest.Parse[map[string]any](t, taken.Body)["hold"].(string) + `"`
 			begin(w, caller, path, held+`,"action":"release"}`).Receive()
 			running := q.Join(admission.Call{})
 			begin(w, caller, path, held+`,"action":"renew"}`).Close()

@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -88,11 +87,10 @@ func TestClientRepeatsAThousandReleasesAtATime(t *testing.T) {
 
 func TestOnlyTheFirstTryOfAReleaseCountsAsUnanswered(t *testing.T) {
 	simulate(t, func(t *testing.T, w *world) {
-		var unanswered atomic.Int32
 		releases := serveReleases(w, "")
-		permitOf(t, w.client(Config{OnAway: func(error) { unanswered.Add(1) }}, "a")).Finish(0)
+		permitOf(t, w.client(Config{}, "a")).Finish(0)
 		same(t, "tries, each with two calls", len(releases()), 18)
-		same(t, "unanswered requests", unanswered.Load(), 1)
+		same(t, "unanswered requests", w.away.Load(), 1)
 	})
 }
 

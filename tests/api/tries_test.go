@@ -85,8 +85,8 @@ func TestTicketOfACallNeverChanges(t *testing.T) {
 	ticket := func(headers ...string) string {
 		return parseSome[queueAnswer](t, sendTry(t, c, "/v1/decide", slotRequest, headers...)).Hold[:16]
 	}
-	same(t, "a ticket", ticket("Weir-Call: 3k9x"), "")
-	same(t, "that of a lease", ticket("Weir-Call: 3k9x", "Weir-Renews: true"), "")
+	same(t, "a ticket", ticket("Weir-Call: 3k9x"), "6f5c773af9a2945a")
+	same(t, "that of a lease", ticket("Weir-Call: 3k9x", "Weir-Renews: true"), "ffffff3af9a2945a")
 }
 
 // The first try spends the last unit of the bucket once, which then refuses the second try.

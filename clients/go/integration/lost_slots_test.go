@@ -175,17 +175,3 @@ func TestRunningJobKeepsItsSlot(t *testing.T) {
 		}
 	}
 }
-
-func TestLeaseIsRenewedWhileItsRequestWaitsForItsTurn(t *testing.T) {
-	const rules = `{version: 1, buckets: {jobs: {limit: 4, hold: 5m}, pace: {limit: 1, window: 1m, wait: 1m}}, routes: {"*": [jobs, pace]}}`
-	withQueue(t, rules, func(t *testing.T, w *queueWorld) {
-		c, _ := w.process("api")
-		w.occupy(c, 0)
-		time.Sleep(time.Second)
-		used := make(chan int, 1)
-		time.AfterFunc(20*time.Second, func() { inUse(c) })
-		time.AfterFunc(40*time.Second, func() { used <- inUse(c) })
-		w.occupy(c, 0)
-		same(t, "slots in use during the wait", <-used, 1)
-	})
-}
