@@ -85,12 +85,11 @@ func afterEachLoss(t *testing.T, fields string, test func(c withCustomers)) {
 			lose(c, dir)
 			c = startStored(t, oneQuota, dir, c.Clock)
 			c.spend("acme", 1000, fields)
-			defer func() {
-				if t.Failed() {
-					t.Log("the list: ", c.run("usage"))
-				}
-			}()
-			nodetest.Eventually(t, "the list is incomplete", func() bool { return c.doubts("usage") == "1["+cause+"]" })
+			// If the first node had dropped what it had handed to the second before the crash, it also reports those counts as lost.
+			nodetest.Eventually(t, "the list is incomplete", func() bool {
+				doubts := c.doubts("usage")
+				return doubts == "1["+cause+"]" || doubts == "1[were lost at "+cause+"]"
+			})
 			test(c)
 		})
 	}
