@@ -118,7 +118,8 @@ func TestNoFailureOfANodeCostsASlotOrAddsOne(t *testing.T) {
 	for layout, flags := range map[string][]string{"the ring": nil, "a primary": {"--primary", "node2"}} {
 		t.Run(layout, func(t *testing.T) {
 			f, disks := newFleet(t, 0), t.TempDir()
-			f.Args = append(flags, "--policy", tempFile(t, "policy.yaml", threeSlots), "--forward-timeout", (factor * 100 * time.Millisecond).String())
+			f.Args = append(flags, "--policy", tempFile(t, "policy.yaml", threeSlots))
+			f.Args = append(f.Args, "--forward-timeout", (factor * 100 * time.Millisecond).String())
 			start := func(node int) {
 				name := fmt.Sprint("node", node)
 				f.Start(node, "--name", name, "--in-memory=false", "--snapshot", filepath.Join(disks, name))
