@@ -12,6 +12,7 @@ import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletRequestWrapper;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
@@ -21,6 +22,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 final class Visit implements AsyncListener {
   private final Refund refund;
   private final Weir weir;
+  private final Releases releases;
   private final JsonObject take;
   private final JsonObject decision;
   private final AtomicBoolean isAsync = new AtomicBoolean();
@@ -29,8 +31,9 @@ final class Visit implements AsyncListener {
   private volatile Future<?> renewal;
   private volatile Outcome outcome;
 
-  Visit(Weir weir, JsonObject take, JsonObject decision, Refund refund) {
+  Visit(Weir weir, Releases releases, JsonObject take, JsonObject decision, Refund refund) {
     this.weir = weir;
+    this.releases = releases;
     this.take = take;
     this.decision = decision;
     this.refund = refund;
@@ -39,8 +42,8 @@ final class Visit implements AsyncListener {
   void run(HttpServletRequest request, HttpServletResponse response, FilterChain chain, ScheduledExecutorService timer)
       throws IOException, ServletException {
     if (decision.has("hold")) {
-      long interval = Math.max(1, (long) (decision.get("hold_for").getAsDouble() * 1000 / 3));
-      renewal = timer.scheduleAtFixedRate(() -> send("renew"), interval, interval, TimeUnit.MILLISECONDS);
+      long interval = Math.max(1, holdFor().toMillis() / 3);
+      renewal = timer.scheduleAtFixedRate(this::renew, interval, interval, TimeUnit.MILLISECONDS);
     }
     var upload = new Upload(request);
     outcome = new Outcome(upload, response);
@@ -128,19 +131,27 @@ final class Visit implements AsyncListener {
     refund.settle(status);
     if (renewal != null) {
       renewal.cancel(false);
-      send("release");
+      releases.send(withHold("release"), holdFor());
     }
   }
 
-  /** Repeats the take with its hold. If that fails, the slots expire by themselves. */
-  private void send(String action) {
+  private void renew() {
+    try {
+      weir.decide(withHold("renew"));
+    } catch (Weir.Rejection rejection) {
+      Weir.LOG.log(System.Logger.Level.WARNING, "cannot renew slots", rejection);
+    }
+  }
+
+  /** Returns the take with another action, for the slots that it has got. */
+  private JsonObject withHold(String action) {
     JsonObject request = take.deepCopy();
     request.addProperty("action", action);
     request.add("hold", decision.get("hold"));
-    try {
-      weir.decide(request);
-    } catch (Weir.Rejection rejection) {
-      Weir.LOG.log(System.Logger.Level.WARNING, "cannot " + action + " slots", rejection);
-    }
+    return request;
+  }
+
+  private Duration holdFor() {
+    return Duration.ofMillis(Math.round(decision.get("hold_for").getAsDouble() * 1000));
   }
 }

@@ -20,7 +20,7 @@ import java.util.concurrent.ScheduledThreadPoolExecutor;
  * It follows the rules for filters in docs/asking.md. It does not batch calls, delay requests, or act on effects.
  *
  * <p>Outages: After three requests in a row have timed out, the filter asks weir about only one request every five seconds, until a
- * node answers. Refunds and releases still wait for an answer.
+ * node answers. Refunds and releases still wait for an answer. A release that fails is repeated in the background.
  *
  * <p>Refunds: An exception that reaches the filter counts as a 500, also if your database or another server is down. Spring Security's
  * AuthenticationException counts as a 401, and its AccessDeniedException as a 403. Nothing is refunded for the container's exception about
@@ -34,6 +34,7 @@ public final class WeirFilter extends HttpFilter {
   private static final int MAX_LANGUAGE_CHARS = 256;
 
   private final Weir weir;
+  private final Releases releases;
   private final Accounts accounts = new Accounts();
   private final Proxies proxies = new Proxies();
   private final boolean failOpen;
@@ -48,6 +49,7 @@ public final class WeirFilter extends HttpFilter {
    */
   public WeirFilter(List<URI> nodes, String token, long timeoutMillis, boolean failOpen) {
     this.weir = new Weir(List.copyOf(nodes), token, timeoutMillis, System::nanoTime);
+    this.releases = new Releases(weir, System::nanoTime, Thread::sleep);
     this.failOpen = failOpen;
     this.askedAttribute = WeirFilter.class.getName() + nodes;
     renewals.setRemoveOnCancelPolicy(true);
@@ -94,7 +96,7 @@ public final class WeirFilter extends HttpFilter {
       setHeaders(response, decision);
       refuse(response, decision);
     } else if (decision.has("hold") || decision.has("refundable")) {
-      var visit = new Visit(weir, take, decision, Refund.of(weir, take, decision, request));
+      var visit = new Visit(weir, releases, take, decision, Refund.of(weir, take, decision, request));
       request.setAttribute(askedAttribute, visit);
       visit.run(request, response, chain, renewals);
     } else {
@@ -106,6 +108,7 @@ public final class WeirFilter extends HttpFilter {
   @Override
   public void destroy() {
     renewals.shutdownNow();
+    releases.stop();
   }
 
   /** Returns the request for weir. Add your flags, params and costs here. */

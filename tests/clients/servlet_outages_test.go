@@ -62,6 +62,7 @@ func failingNodes(t *testing.T) []string {
 	properties := []string{"-Ddead=http://" + nodetest.NewLoopback(t).At(1, 8080)}
 	for kind, handler := range map[string]http.HandlerFunc{
 		"well":      reply(200, `{"allowed":true}`),
+		"degraded":  reply(200, `{"allowed":true,"degraded":true}`),
 		"rejecting": reply(400, `{"field":"receipts"}`),
 		"unready":   reply(503, `{"detail":"this node is not ready to decide"}`),
 		"lacking":   reply(503, `{"detail":"any text","field":"namespace"}`),
