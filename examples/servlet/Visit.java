@@ -17,6 +17,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.IntSupplier;
 
 /** A request with slots or refundable units. It renews slots while the handler runs, and gives both back before the response ends. */
 final class Visit implements AsyncListener {
@@ -28,6 +29,8 @@ final class Visit implements AsyncListener {
   private final AtomicBoolean isAsync = new AtomicBoolean();
   private final AtomicBoolean isEnded = new AtomicBoolean();
   private final AtomicBoolean hasStatus = new AtomicBoolean();
+  private volatile boolean isDispatching; // a thread of the container runs the handler
+  private volatile boolean goesOn; // the latest dispatch has started asynchronous work, which has not completed
   private volatile Future<?> renewal;
   private volatile Outcome outcome;
 
@@ -48,32 +51,46 @@ final class Visit implements AsyncListener {
     var upload = new Upload(request);
     outcome = new Outcome(upload, response);
     var open = new OpenResponse(response, request.getMethod(), status -> addHeaders(response, status));
-    int status = Outcome.ABORTED;
+    dispatch(watch(upload, open), open, chain);
+  }
+
+  /**
+   * Runs the first dispatch of the request, or an asynchronous one. Unless the handler goes on asynchronously, the visit ends with it,
+   * because the container may end the response, or send its error page, before it tells a listener.
+   */
+  void dispatch(HttpServletRequest request, HttpServletResponse response, FilterChain chain) throws IOException, ServletException {
+    if (isDispatching) { // the filter is registered twice
+      chain.doFilter(request, response);
+      return;
+    }
+    isDispatching = true;
+    goesOn = false;
+    IntSupplier status = () -> Outcome.ABORTED;
     try {
-      chain.doFilter(watch(upload, open), open);
-      status = outcome.afterReturn();
+      chain.doFilter(request, response);
+      status = outcome::afterReturn;
     } catch (IOException | ServletException | RuntimeException e) {
-      status = outcome.afterException(e);
+      status = () -> outcome.afterException(e);
       throw e;
     } finally {
-      if (!isAsync.get()) { // an asynchronous handler has only begun
-        end(status);
+      isDispatching = false;
+      if (!goesOn) {
+        end(status.getAsInt()); // not read earlier, because another thread may set it just before it completes
       }
     }
   }
 
-  /** Runs an asynchronous dispatch. After a failure in it, the container would send its error page before it tells the listener. */
-  void resume(HttpServletRequest request, HttpServletResponse response, FilterChain chain) throws IOException, ServletException {
-    try {
-      chain.doFilter(request, response);
-    } catch (IOException | ServletException | RuntimeException e) {
-      end(outcome.afterException(e));
-      throw e;
+  /** A handler that completes during a dispatch may still work, and the container waits for its return. So does the visit. */
+  private void beforeComplete() {
+    goesOn = false;
+    if (!isDispatching && !isEnded.get()) {
+      end(outcome.afterReturn());
     }
   }
 
-  /** Returns a request that notices when its handler becomes asynchronous. */
+  /** Returns a request that notices when its handler becomes asynchronous, and when it completes. */
   private HttpServletRequest watch(HttpServletRequest request, OpenResponse open) {
+    Runnable beforeComplete = this::beforeComplete;
     return new HttpServletRequestWrapper(request) {
       @Override
       public AsyncContext startAsync() {
@@ -84,15 +101,22 @@ final class Visit implements AsyncListener {
       public AsyncContext startAsync(ServletRequest asyncRequest, ServletResponse asyncResponse) {
         AsyncContext context = super.startAsync(asyncRequest, asyncResponse);
         if (!isAsync.getAndSet(true)) {
+          goesOn = true;
           context.addListener(Visit.this);
         }
-        return context;
+        return new WatchedContext(context, beforeComplete);
+      }
+
+      @Override
+      public AsyncContext getAsyncContext() {
+        return new WatchedContext(super.getAsyncContext(), beforeComplete);
       }
     };
   }
 
   @Override
   public void onStartAsync(AsyncEvent event) {
+    goesOn = true;
     event.getAsyncContext().addListener(this); // each new cycle drops the listeners
   }
 

@@ -28,7 +28,8 @@ import java.util.concurrent.ScheduledThreadPoolExecutor;
  * The filter does not measure a Grpc-Timeout or Connect-Timeout-Ms, but treats that deadline as expired.
  *
  * <p>Slots: If a request holds a slot or may be refunded, the filter removes the handler's Content-Length, so that the response cannot
- * end before weir has answered. An asynchronous request gives up its slot when it times out, so stop its work then.
+ * end before weir has answered. For the same reason, AsyncContext.complete waits for weir.
+ * An asynchronous request gives up its slot when it times out, so stop its work then.
  */
 public final class WeirFilter extends HttpFilter {
   private static final int MAX_LANGUAGE_CHARS = 256;
@@ -59,7 +60,7 @@ public final class WeirFilter extends HttpFilter {
   protected void doFilter(HttpServletRequest request, HttpServletResponse response, FilterChain chain)
       throws IOException, ServletException {
     if (request.getDispatcherType() == DispatcherType.ASYNC && request.getAttribute(askedAttribute) instanceof Visit visit) {
-      visit.resume(request, response, chain);
+      visit.dispatch(request, response, chain);
       return;
     }
     if (request.getDispatcherType() != DispatcherType.REQUEST) { // it was counted when it arrived
