@@ -11,15 +11,35 @@ import java.util.function.IntConsumer;
 /**
  * A response that only the container can end, which it does after the release and the refund. A handler could end it
  * earlier in three ways: by writing Content-Length bytes, by closing it, or by flushing one that has no body.
+ * It also remembers whether a write has failed, whatever the handler then does with the exception.
  */
 final class OpenResponse extends HttpServletResponseWrapper {
+  private interface Write {
+    void run() throws IOException;
+  }
+
   private final String method;
   private final IntConsumer beforeCommit; // gets the status before each call that may send it
+  private volatile boolean isBroken;
 
   OpenResponse(HttpServletResponse response, String method, IntConsumer beforeCommit) {
     super(response);
     this.method = method;
     this.beforeCommit = beforeCommit;
+  }
+
+  boolean isBroken() {
+    return isBroken;
+  }
+
+  private void watch(Write write) throws IOException {
+    beforeCommit.accept(getStatus());
+    try {
+      write.run();
+    } catch (IOException e) {
+      isBroken = true;
+      throw e;
+    }
   }
 
   @Override
@@ -73,14 +93,14 @@ final class OpenResponse extends HttpServletResponseWrapper {
   @Override
   public void flushBuffer() throws IOException {
     if (hasBody()) {
-      beforeCommit.accept(getStatus());
-      super.flushBuffer();
+      watch(super::flushBuffer);
     }
   }
 
   @Override
   public PrintWriter getWriter() throws IOException {
-    return new PrintWriter(super.getWriter()) {
+    PrintWriter writer = super.getWriter();
+    return new PrintWriter(writer) {
       @Override
       public void write(int c) {
         beforeCommit.accept(getStatus());
@@ -103,7 +123,9 @@ final class OpenResponse extends HttpServletResponseWrapper {
       public void flush() {
         if (hasBody()) {
           beforeCommit.accept(getStatus());
-          super.flush();
+          if (writer.checkError()) { // this flushes, and a PrintWriter throws no IOException
+            isBroken = true;
+          }
         }
       }
 
@@ -118,21 +140,18 @@ final class OpenResponse extends HttpServletResponseWrapper {
     return new ServletOutputStream() { // its close does nothing
       @Override
       public void write(int b) throws IOException {
-        beforeCommit.accept(getStatus());
-        out.write(b);
+        watch(() -> out.write(b));
       }
 
       @Override
       public void write(byte[] bytes, int offset, int length) throws IOException {
-        beforeCommit.accept(getStatus());
-        out.write(bytes, offset, length);
+        watch(() -> out.write(bytes, offset, length));
       }
 
       @Override
       public void flush() throws IOException {
         if (hasBody()) {
-          beforeCommit.accept(getStatus());
-          out.flush();
+          watch(out::flush);
         }
       }
 

@@ -9,7 +9,7 @@ import java.util.List;
  * Finds the status by which a request is refunded. A visitor who leaves causes an IOException, and must pay. But a database that is
  * down causes one, too, so the state of the request and the response must tell them apart.
  */
-record Outcome(Upload upload, HttpServletResponse response) {
+record Outcome(Upload upload, OpenResponse response) {
   static final int ABORTED = 0; // no bucket lists this status
 
   /** A container throws these when the handler reads a malformed query or form, and answers them with a 4xx of its own choice. */
@@ -18,9 +18,10 @@ record Outcome(Upload upload, HttpServletResponse response) {
       "org.apache.tomcat.util.http.InvalidParameterException",
       "io.undertow.util.BadRequestException");
 
-  /** Returns the status after the handler has returned. It may have caught the failure of an upload, and answered with a 500. */
+  /** Returns the status after the handler has returned. It may have caught the failure of a write, or of an upload. */
   int afterReturn() {
-    return unlessUploadIsBroken(response.getStatus());
+    int status = response.getStatus();
+    return needsDelivery(status) && response.isBroken() ? ABORTED : unlessUploadIsBroken(status);
   }
 
   /** Returns the status after the handler has thrown an exception. */
@@ -55,8 +56,11 @@ record Outcome(Upload upload, HttpServletResponse response) {
 
   private int afterCommit(Throwable failure) {
     int status = response.getStatus();
-    boolean needsDelivery = status == HttpServletResponse.SC_OK || status == 499; // a stranger's 401 is refunded even if it has left
-    return needsDelivery && isIo(failure) ? ABORTED : unlessUploadIsBroken(status);
+    return needsDelivery(status) && isIo(failure) ? ABORTED : unlessUploadIsBroken(status);
+  }
+
+  private static boolean needsDelivery(int status) {
+    return status == HttpServletResponse.SC_OK || status == 499; // a stranger's 401 is refunded even if it has left
   }
 
   private int unlessUploadIsBroken(int status) {

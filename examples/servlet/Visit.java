@@ -44,13 +44,13 @@ final class Visit implements AsyncListener {
 
   void run(HttpServletRequest request, HttpServletResponse response, FilterChain chain, ScheduledExecutorService timer)
       throws IOException, ServletException {
+    var upload = new Upload(request);
+    var open = new OpenResponse(response, request.getMethod(), status -> addHeaders(response, status));
+    outcome = new Outcome(upload, open);
     if (decision.has("hold")) {
       long interval = Math.max(1, holdFor().toMillis() / 3);
       renewal = timer.scheduleAtFixedRate(this::renew, interval, interval, TimeUnit.MILLISECONDS);
     }
-    var upload = new Upload(request);
-    outcome = new Outcome(upload, response);
-    var open = new OpenResponse(response, request.getMethod(), status -> addHeaders(response, status));
     dispatch(watch(upload, open), open, chain);
   }
 
@@ -159,7 +159,15 @@ final class Visit implements AsyncListener {
     }
   }
 
+  /**
+   * Jetty tells no listener about a failed write, so an asynchronous request whose visitor has left may never end. Its slots must expire.
+   * A release would be too early: the handler may still work, and visitors could exceed the limit by leaving.
+   */
   private void renew() {
+    if (outcome.response().isBroken() && !isDispatching) {
+      renewal.cancel(false);
+      return;
+    }
     try {
       weir.decide(withHold("renew"));
     } catch (Weir.Rejection rejection) {

@@ -29,7 +29,8 @@ import java.util.concurrent.ScheduledThreadPoolExecutor;
  *
  * <p>Slots: If a request holds a slot or may be refunded, the filter removes the handler's Content-Length, so that the response cannot
  * end before weir has answered. For the same reason, AsyncContext.complete waits for weir.
- * An asynchronous request gives up its slot when it times out, so stop its work then.
+ * An asynchronous request gives up its slot when it times out, so stop its work then. After a failed write, it keeps its slot at most
+ * until the slot expires.
  */
 public final class WeirFilter extends HttpFilter {
   private static final int MAX_LANGUAGE_CHARS = 256;
