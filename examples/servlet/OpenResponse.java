@@ -10,7 +10,7 @@ import java.util.function.IntConsumer;
 
 /**
  * A response that only the container can end, which it does after the release and the refund. A handler could end it
- * earlier in three ways: by writing Content-Length bytes, by closing it, or by flushing one that has no body.
+ * earlier in four ways: by writing Content-Length bytes, by closing it, by flushing one that has no body, or by a redirect.
  * It also remembers whether a write has failed, whatever the handler then does with the exception.
  */
 final class OpenResponse extends HttpServletResponseWrapper {
@@ -21,6 +21,7 @@ final class OpenResponse extends HttpServletResponseWrapper {
   private final String method;
   private final IntConsumer beforeCommit; // gets the status before each call that may send it
   private volatile boolean isBroken;
+  private volatile String redirect; // the location, or null; with one, the response acts as if it had been sent
 
   OpenResponse(HttpServletResponse response, String method, IntConsumer beforeCommit) {
     super(response);
@@ -32,10 +33,36 @@ final class OpenResponse extends HttpServletResponseWrapper {
     return isBroken;
   }
 
-  private void watch(Write write) throws IOException {
-    beforeCommit.accept(getStatus());
+  /** Call this after the release. If that is too late, the container has sent the redirect's status and Location as they were. */
+  void sendPostponedRedirect() {
+    if (redirect == null || super.isCommitted()) {
+      return;
+    }
     try {
-      write.run();
+      super.sendRedirect(redirect);
+    } catch (IOException _) {
+      // The visitor has left.
+    }
+  }
+
+  /** Announces the status, and returns true, unless the handler has redirected. What it writes then must reach no visitor. */
+  private boolean beginWrite() {
+    beforeCommit.accept(getStatus());
+    return redirect == null;
+  }
+
+  private void beginReplacement(int status) {
+    if (isCommitted()) {
+      throw new IllegalStateException("the response is committed");
+    }
+    beforeCommit.accept(status);
+  }
+
+  private void watch(Write write) throws IOException {
+    try {
+      if (beginWrite()) {
+        write.run();
+      }
     } catch (IOException e) {
       isBroken = true;
       throw e;
@@ -44,20 +71,34 @@ final class OpenResponse extends HttpServletResponseWrapper {
 
   @Override
   public void sendError(int status) throws IOException {
-    beforeCommit.accept(status);
+    beginReplacement(status);
     super.sendError(status);
   }
 
   @Override
   public void sendError(int status, String message) throws IOException {
-    beforeCommit.accept(status);
+    beginReplacement(status);
     super.sendError(status, message);
   }
 
+  /** Postpones the redirect, because Jetty would send it at once. */
   @Override
-  public void sendRedirect(String location) throws IOException {
-    beforeCommit.accept(SC_FOUND);
-    super.sendRedirect(location);
+  public void sendRedirect(String location) {
+    beginReplacement(SC_FOUND);
+    resetBuffer();
+    setStatus(SC_FOUND);
+    setHeader("Location", location);
+    redirect = location;
+  }
+
+  @Override
+  public boolean isCommitted() {
+    return redirect != null || super.isCommitted();
+  }
+
+  @Override
+  public int getStatus() {
+    return redirect != null ? SC_FOUND : super.getStatus();
   }
 
   @Override
@@ -103,29 +144,29 @@ final class OpenResponse extends HttpServletResponseWrapper {
     return new PrintWriter(writer) {
       @Override
       public void write(int c) {
-        beforeCommit.accept(getStatus());
-        super.write(c);
+        if (beginWrite()) {
+          super.write(c);
+        }
       }
 
       @Override
       public void write(char[] chars, int offset, int length) {
-        beforeCommit.accept(getStatus());
-        super.write(chars, offset, length);
+        if (beginWrite()) {
+          super.write(chars, offset, length);
+        }
       }
 
       @Override
       public void write(String text, int offset, int length) {
-        beforeCommit.accept(getStatus());
-        super.write(text, offset, length);
+        if (beginWrite()) {
+          super.write(text, offset, length);
+        }
       }
 
       @Override
       public void flush() {
-        if (hasBody()) {
-          beforeCommit.accept(getStatus());
-          if (writer.checkError()) { // this flushes, and a PrintWriter throws no IOException
-            isBroken = true;
-          }
+        if (hasBody() && beginWrite() && writer.checkError()) { // checkError flushes; a PrintWriter throws no IOException
+          isBroken = true;
         }
       }
 

@@ -157,6 +157,7 @@ final class Visit implements AsyncListener {
       renewal.cancel(false);
       releases.send(withHold("release"), holdFor());
     }
+    outcome.response().sendPostponedRedirect();
   }
 
   /**
