@@ -3,6 +3,7 @@ package clients
 import (
 	"bytes"
 	"crypto/sha256"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -164,6 +165,19 @@ type filterProxy struct {
 	renewals atomic.Int64
 	releases atomic.Int64 // that the node has answered
 	lastCall atomic.Pointer[[]byte]
+	hook     atomic.Pointer[filterHook]
+}
+
+// filterCall is what the filter sends to weir. The action of a take is empty.
+type filterCall struct{ Action, Path string }
+
+// A filterHook answers a call in place of the proxy, and may pass it to the node.
+type filterHook func(call filterCall, w http.ResponseWriter, r *http.Request, node http.Handler)
+
+// intercept gives all calls to the hook, until the test ends or sets another.
+func (p *filterProxy) intercept(t *testing.T, hook filterHook) {
+	p.hook.Store(&hook)
+	t.Cleanup(func() { p.hook.Store(nil) })
 }
 
 func newFilterProxy(t *testing.T, policy string) *filterProxy {
@@ -179,6 +193,14 @@ func newFilterProxy(t *testing.T, policy string) *filterProxy {
 		body, _ := io.ReadAll(r.Body)
 		r.Body = io.NopCloser(bytes.NewReader(body))
 		p.lastCall.Store(&body)
+		if hook := p.hook.Load(); hook != nil {
+			var call filterCall
+			if err := json.Unmarshal(body, &call); err != nil {
+				t.Error(err)
+			}
+			(*hook)(call, w, r, forward)
+			return
+		}
 		switch {
 		case bytes.Contains(body, []byte(`"action":"release"`)), bytes.Contains(body, []byte(`"action":"refund"`)):
 			time.Sleep(50 * time.Millisecond)

@@ -25,6 +25,8 @@ buckets:
   own: {limit: 4, window: 1h, key: [account]}
   address: {limit: 2, window: 1h, key: [ip]}
   one: {limit: 1, hold: 1h}
+  brief: {limit: 1, hold: 600ms}
+  paid: {limit: 1, period: month, refund_on: [200]}
   quota: {limit: 1, period: month, refund_on: [5xx]}
   members: {limit: 1, period: month, refund_on: [401, 403]}
 routes:
@@ -35,6 +37,9 @@ routes:
   PUT /four: [own]
   ANY /cross-origin: [address]
   GET /slot: [one]
+  GET /job/:kind: [one]
+  GET /stream/:kind/:name: [brief, paid]
+  GET /paid: [paid]
   POST /quota/:kind: [one, quota]
   PUT /quota/:kind: [members]
   "*": []
@@ -70,11 +75,12 @@ func TestSpringBoot(t *testing.T) {
 		plain = "shop.own-filter=false"
 		twice = "shop.own-filter=true"
 		cors  = "shop.cors=true"
-		jetty = "spring.autoconfigure.exclude=org.springframework.boot.tomcat.autoconfigure.servlet.TomcatServletWebServerAutoConfiguration"
 		moved = "server.servlet.context-path=/shop spring.mvc.servlet.path=/app spring.security.filter.order=-200 " +
 			"shop.login=/app/login weir.login-paths=/login,/shop/*/token"
 	)
 	managementPort, _, _ := strings.Cut(nodetest.Block(t, javaPage, "health-checks"), "=")
+	jetty := "spring.autoconfigure.exclude=org.springframework.boot.tomcat.autoconfigure.servlet.TomcatServletWebServerAutoConfiguration " +
+		"weir.nodes=" + weir.URL + "," + weir.URL + "," + weir.URL
 	open := "weir.when-away=open weir.nodes=" + dead
 	closed := "weir.nodes=" + dead + " management.server.address=127.0.0.1 " + managementPort + "=0"
 	variants := slices.AppendSeq([]string{plain, twice, cors, jetty, moved, open, closed}, maps.Keys(mistakes))
@@ -184,6 +190,10 @@ func TestSpringBoot(t *testing.T) {
 
 	// Tomcat answers a cut upload with 400 by itself. Jetty leaves it to the application, which answers with 500.
 	for server, variant := range map[string]string{"Tomcat": plain, "Jetty": jetty} {
+		t.Run("the release comes before the end of the response in "+server, func(t *testing.T) {
+			testReleaseComesFirst(t, weir, func() *springVisitor { return visit(t, variant) })
+		})
+		t.Run("a redirect is final in "+server, func(t *testing.T) { testRedirectIsFinal(t, visit(t, variant)) })
 		t.Run("a malformed query is no 500 in "+server, func(t *testing.T) {
 			v := visit(t, variant)
 			same(t, "answers", v.repeat("POST /quota/form?a=%zz", 1)+" "+v.repeat("POST /quota/ok", 1), "400 429")
@@ -205,6 +215,22 @@ func TestSpringBoot(t *testing.T) {
 			pays("a cancelled stream of HTTP/2", func(v *springVisitor) { v.cancelParked() })
 		})
 	}
+
+	t.Run("a lost answer or release costs no slot", func(t *testing.T) {
+		testLostCallsCostNoSlot(t, weir, visit(t, jetty))
+	})
+
+	t.Run("a failed write ends the renewals in Jetty", func(t *testing.T) {
+		testFailedWriteEndsRenewals(t, weir, func() *springVisitor { return visit(t, jetty) })
+	})
+
+	t.Run("a failed write frees the slot in Tomcat", func(t *testing.T) {
+		v := visit(t, plain)
+		released := weir.releases.Load()
+		v.send(v.request("GET /stream/events/left")).Body.Close()
+		eventually(t, "a write fails", func() bool { return v.text("GET /write/left") != "written" })
+		eventually(t, "the slot is released", func() bool { return weir.releases.Load() > released })
+	})
 
 	t.Run("a denial is no 500", func(t *testing.T) {
 		for kind, status := range map[string]string{"password": "401", "denied": "403", "callable-denied": "403"} {
@@ -261,7 +287,8 @@ func (p *filterProxy) lastAccount(t *testing.T) string {
 // It returns the port and the management port of each variant, or the reason why it has not started.
 func startSpring(t *testing.T, settings map[string]string, variants []string) map[string]string {
 	classPath := compileFilter(t, "testdata/spring/pom.xml",
-		"testdata/spring/Shop.java", "testdata/spring/Tokens.java", servletExample+"/spring/WeirConfiguration.java")
+		"testdata/spring/Shop.java", "testdata/spring/Jobs.java", "testdata/spring/Tokens.java",
+		servletExample+"/spring/WeirConfiguration.java")
 	line := slices.Concat([]string{"java"}, quickJVM, []string{"-cp", classPath, "-Djava.io.tmpdir=" + t.TempDir(),
 		"-Dserver.address=127.0.0.1", "-Dserver.port=0", "-Dspring.main.banner-mode=off", "-Dlogging.level.root=off",
 		"-Dlogging.level.weir=warn", "-XX:ActiveProcessorCount=4"}) // gives the common pool three threads on any machine
