@@ -17,9 +17,13 @@ import (
 const oneQuota = "version: 1\nbuckets: {monthly: {limit: 50000, period: month, key: [params.org], report: true}}\n"
 
 // startStored starts a node that keeps its files in a directory.
-func startStored(t *testing.T, rules, dir string, clock *testclock.Clock) withCustomers {
-	return withCustomers{T: t, Cluster: nodetest.Start(t, 1, nodetest.ParsePolicy(t, rules), clock, storedAs(dir, "one"))}
+func startStored(t *testing.T, rules, dir string, clock *testclock.Clock, change ...func(*daemon.Config)) withCustomers {
+	change = append([]func(*daemon.Config){storedAs(dir, "one")}, change...)
+	return withCustomers{T: t, Cluster: nodetest.Start(t, 1, nodetest.ParsePolicy(t, rules), clock, change...)}
 }
+
+// replicated lets each of two nodes keep all counts. Otherwise a node drops what it has handed over, and may report that as lost.
+func replicated(c *daemon.Config) { c.Replicas = 1 }
 
 func storedAs(dir, name string) func(*daemon.Config) {
 	return func(c *daemon.Config) {
@@ -72,24 +76,20 @@ func afterEachLoss(t *testing.T, fields string, test func(c withCustomers)) {
 			damageSnapshot(c.T, dir)
 		},
 		"has restarted without": func(c withCustomers, dir string) {
-			c.Add(storedAs(dir, "two"))
+			c.Add(storedAs(dir, "two"), replicated)
 			c.crash(dir)
 		},
 	} {
 		t.Run(cause, func(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
-			c := startStored(t, oneQuota, dir, testclock.New())
+			c := startStored(t, oneQuota, dir, testclock.New(), replicated)
 			c.on("01-29")
 			c.spend("acme", 40_000, fields)
 			lose(c, dir)
-			c = startStored(t, oneQuota, dir, c.Clock)
+			c = startStored(t, oneQuota, dir, c.Clock, replicated)
 			c.spend("acme", 1000, fields)
-			// If the first node had dropped what it had handed to the second before the crash, it also reports those counts as lost.
-			nodetest.Eventually(t, "the list is incomplete", func() bool {
-				doubts := c.doubts("usage")
-				return doubts == "1["+cause+"]" || doubts == "1[were lost at "+cause+"]"
-			})
+			nodetest.Eventually(t, "the list is incomplete", func() bool { return c.doubts("usage") == "1["+cause+"]" })
 			test(c)
 		})
 	}
