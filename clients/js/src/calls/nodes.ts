@@ -5,6 +5,7 @@ import { NotProcessed } from "../transport/unprocessed.js";
 import type { ApiAction } from "../types.js";
 import { Tests } from "./background.js";
 import { busy, Load, overdueAfter, saturated } from "./distance.js";
+import { headersOfCall, headersOfRetry } from "./headers.js";
 import { ClusterHealth, Health } from "./health.js";
 import { Hints, isFromPrimary, type Keys } from "./hints.js";
 import { mistakeLogger, remedyForFailure, remedyForProblem } from "./mistakes.js";
@@ -15,8 +16,6 @@ import { Pace } from "./slow.js";
 import { Standby } from "./standby.js";
 
 interface Node extends Address {
-  /** The same address for calls with the header `Weir-Can-Queue`. Both use the same connections. */
-  readonly queueing: Address;
   /** Calls under way. */
   calls: number;
   readonly health: Health;
@@ -40,14 +39,13 @@ export interface Queueing {
   readonly triesHungNodes?: boolean;
 }
 
-/** Returns a function that sends calls with further headers to a node. */
-type Connector = (url: string, further?: Record<string, string>) => Send;
+/** Returns a function that sends calls to a node. */
+type Connector = (url: string) => Send;
 
 function newNode(url: string, connect: Connector, allPings?: Pings[]): Node {
   const send = connect(url);
   const served = new Set<string>();
-  const queueing = { url, send: connect(url, { "weir-can-queue": "true" }), served };
-  return { url, send, queueing, calls: 0, health: new Health(), pings: new Pings(send, allPings), served, awaited: 0 };
+  return { url, send, calls: 0, health: new Health(), pings: new Pings(send, allPings), served, awaited: 0 };
 }
 
 /** The nodes of a cluster. Any of them answers any request. */
@@ -80,7 +78,7 @@ export class Nodes {
     if (token !== undefined) headers.set("Authorization", `Bearer ${token}`); // Headers removes a line break at the end
     this.urls = urls.map(base);
     checkNamespaces(this.urls);
-    this.#connect = (url, further) => connect(url, { ...Object.fromEntries(headers), ...further }, maxAge);
+    this.#connect = (url) => connect(url, Object.fromEntries(headers), maxAge);
     const allPings: Pings[] = [];
     this.#nodes = this.urls.map((url) => newNode(url, this.#connect, allPings));
     this.#hints = new Hints(this.#nodes);
@@ -148,6 +146,8 @@ export class Nodes {
     // The address may stand for several nodes, so try another connection. After a timeout the node gets the whole time instead.
     if (alone && !nodes[0]?.health.hasTimedOut) nodes.push(...nodes);
     const failures: string[] = [];
+    const mayRepeatTake = !once && !path.startsWith("v1/allowances/");
+    const firstHeaders = mayRepeatTake ? headersOfCall(queueing?.canQueue) : undefined;
     let doubtful = false; // whether a node may have processed a try that failed
     // Requests are queued for milliseconds. If it took longer, this process was busy, so the call still gets half of the timeout.
     let left = this.#timeout - Math.min(waited, this.#timeout / 2);
@@ -159,7 +159,8 @@ export class Nodes {
       if (node.calls === 0) node.awaited = sent;
       node.calls++;
       try {
-        const [answers, response] = await post(queueing?.canQueue ? node.queueing : node, path, bodies, share, attempt.extend);
+        const headers = doubtful && firstHeaders ? headersOfRetry(firstHeaders) : firstHeaders;
+        const [answers, response] = await post(node, path, bodies, share, attempt.extend, false, headers);
         node.pings.noteAlive();
         node.awaited = performance.now();
         node.quickest = Math.min(node.quickest ?? Infinity, node.awaited - sent);

@@ -43,12 +43,15 @@ export async function post(
   bodies: readonly string[],
   ms: number,
   extend?: Extend,
+  unref?: boolean,
+  headers?: Record<string, string>,
 ): Promise<[Answer[], Response]> {
   const { url, send, served } = node;
   const body = `[${bodies.join()}]`;
-  let response = await send(path, body, ms, extend).catch(explain);
+  const sendOnce = () => send(path, body, ms, extend, unref, headers).catch(explain);
+  let response = await sendOnce();
   // A node closes a new connection with a 408 if nothing arrives for ten seconds. Here this process was busy for that long.
-  if (response.status === 408 && turnedAway(response)) response = await send(path, body, ms, extend).catch(explain);
+  if (response.status === 408 && turnedAway(response)) response = await sendOnce();
   const { status, text } = response;
   const reason = turnedAway(response);
   if (reason) throw new NotProcessed(reason);

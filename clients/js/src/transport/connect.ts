@@ -21,9 +21,17 @@ export interface Response {
 
 /**
  * Posts a body to a path and returns the whole response. It fails after `ms` milliseconds, unless it is connected and gets more.
- * With `unref`, the client's own connections let the process end while they wait for the response.
+ * With `unref`, the client's own connections let the process end while they wait for the response. `further` has the headers that
+ * only this call gets.
  */
-export type Send = (path: string, body: string, ms: number, extend?: Extend, unref?: boolean) => Promise<Response>;
+export type Send = (
+  path: string,
+  body: string,
+  ms: number,
+  extend?: Extend,
+  unref?: boolean,
+  further?: Record<string, string>,
+) => Promise<Response>;
 
 /** Runs work outside the caller's asynchronous context, so that it belongs to no request's trace. */
 export type Detach = (work: () => void) => void;

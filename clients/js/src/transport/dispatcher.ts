@@ -15,7 +15,7 @@ interface Controller {
 export function connectThrough(dispatcher: Dispatcher): Connect {
   return (url, headers) => {
     const { origin, pathname } = new URL(url);
-    return (path, body, ms, extend) =>
+    return (path, body, ms, extend, _unref, further) =>
       new Promise((resolve, reject) => {
         let started: Controller | undefined;
         let failure: Error | undefined;
@@ -52,7 +52,7 @@ export function connectThrough(dispatcher: Dispatcher): Connect {
           },
           onResponseError: (_: Controller, error: Error) => fail(error),
         };
-        dispatcher.dispatch({ origin, path: pathname + path, method: "POST", headers, body }, handler);
+        dispatcher.dispatch({ origin, path: pathname + path, method: "POST", headers: { ...headers, ...further }, body }, handler);
       });
   };
 }

@@ -3,7 +3,8 @@ import { startTimeout } from "./timeout.js";
 
 /** Makes calls with the given `fetch`. */
 export function connectBy(fetch: typeof globalThis.fetch): Connect {
-  return (url, headers) => async (path, body, ms, extend) => {
+  return (url, common) => async (path, body, ms, extend, _unref, further) => {
+    const headers = { ...common, ...further };
     const controller = new AbortController();
     const cancel = startTimeout(ms, (error) => controller.abort(error), extend);
     try {

@@ -20,7 +20,7 @@ export const connect: Connect = (url, headers, maxAge) => {
   const send = connectHTTP(url, headers, maxAge);
   if (url.startsWith("https:") || new URL(url).password) return send;
   const sendDirectly = connectSocket(url, headers, maxAge);
-  return (path, body, ms, extend, unref) => (isObserved() ? send : sendDirectly)(path, body, ms, extend, unref);
+  return (...call) => (isObserved() ? send : sendDirectly)(...call);
 };
 
 /** Node's HTTP client reports its calls on these channels. */
@@ -47,8 +47,8 @@ function isReplaced(request: typeof http.request): boolean {
 const connectHTTP: Connect = (url, headers, maxAge) => {
   const [library, ready] = url.startsWith("https:") ? [https, "secureConnect"] : [http, "connect"];
   const pool = poolOf(new URL(url));
-  const node = { ...urlToHttpOptions(new URL(url)), method: "POST", headers, agent: pool.agent };
-  const send: Send = (path, body, ms, extend, unref) =>
+  const node = { ...urlToHttpOptions(new URL(url)), method: "POST", agent: pool.agent };
+  const send: Send = (path, body, ms, extend, unref, further) =>
     new Promise((resolve, reject) => {
       const sent = performance.now();
       let connecting = false;
@@ -86,7 +86,7 @@ const connectHTTP: Connect = (url, headers, maxAge) => {
         else noteAddress();
       };
       const start = (): http.ClientRequest => {
-        const started = library.request({ ...node, path: node.path + path, lookup: dial.lookup }, read);
+        const started = library.request({ ...node, path: node.path + path, headers: { ...headers, ...further }, lookup: dial.lookup }, read);
         started.on("socket", watch).on("error", (error) => started === call && dial.failUnlessMoved(() => fail(error)));
         started.end(body);
         return started;
@@ -103,5 +103,5 @@ const connectHTTP: Connect = (url, headers, maxAge) => {
       let call = start();
       const cancel = startTimeout(ms, expire, ifConnected, unref);
     });
-  return (path, body, ms, extend, unref) => socketsRead().then(() => send(path, body, ms, extend, unref));
+  return (...call) => socketsRead().then(() => send(...call));
 };

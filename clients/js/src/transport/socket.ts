@@ -23,11 +23,13 @@ export const connect: Connect = (url, headers, maxAge) => {
   const pool = poolOf(node);
   const login = node.password && { authorization: `Basic ${Buffer.from(`:${decodeURIComponent(node.password)}`).toString("base64")}` };
   const fields = Object.entries({ host: node.host, ...login, ...headers }).map(([name, value]) => `${name}: ${value}\r\n`);
-  const [before, after] = [`POST ${node.pathname}`, ` HTTP/1.1\r\n${fields.join("")}content-length: `];
+  const [before, after] = [`POST ${node.pathname}`, ` HTTP/1.1\r\n${fields.join("")}`];
   const send = (request: string, ms: number, extend?: Extend, unref?: boolean) =>
     (pool.idle.pop() ?? new Connection(node, pool, ms)).send(request, ms, maxAge, extend, unref);
-  return (path, body, ms, extend, unref) => {
-    const request = `${before}${path}${after}${Buffer.byteLength(body)}\r\n\r\n${body}`;
+  return (path, body, ms, extend, unref, further) => {
+    let head = `${before}${path}${after}`;
+    for (const [name, value] of Object.entries(further ?? {})) head += `${name}: ${value}\r\n`;
+    const request = `${head}content-length: ${Buffer.byteLength(body)}\r\n\r\n${body}`;
     const next = pool.idle.at(-1);
     if (next && busyTime() - next.idleSince >= maxUnwatched) return socketsRead().then(() => send(request, ms, extend, unref));
     return send(request, ms, extend, unref);
