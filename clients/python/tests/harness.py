@@ -133,6 +133,7 @@ class Fake(ThreadingHTTPServer):
         self.url = f"http://127.0.0.1:{self.server_port}"
         self.calls: list[Any] = []
         self.can_queue: list[bool] = []  # whether each call has the header Weir-Can-Queue
+        self.headers: list[Any] = []  # of each call
         self.ports: list[int] = []
         self.connections: list[socket.socket] = []
         self.reply: Callable[[Any], bytes] = lambda requests: response([ALLOWED] * len(requests))
@@ -154,6 +155,7 @@ class _Handler(BaseHTTPRequestHandler):
             return
         requests = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
         self.server.can_queue.append(self.headers["Weir-Can-Queue"] == "true")
+        self.server.headers.append(self.headers)
         self.server.calls.append(requests)
         self.server.ports.append(self.client_address[1])
         self.server.connections.append(self.connection)

@@ -86,7 +86,7 @@ class AsyncPool:
         try:
             async with _timeout(seconds, extend):
                 connection = connection or await self._connect(seconds)
-                response = await connection.post(self._address.message(path, body))
+                response = await connection.post(self._address.message(path, body, attempt.headers if attempt else ""))
                 return response
         except OSError as error:
             if connection:

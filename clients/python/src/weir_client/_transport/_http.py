@@ -60,9 +60,11 @@ class Address:
         """Return when a new connection becomes too old. The jitter keeps workers from reconnecting together."""
         return monotonic() + self._max_age * random.SystemRandom().uniform(0.8, 1)
 
-    def message(self, path: str, body: bytes) -> bytes:
-        opt_in = "Weir-Can-Queue: true\r\n" if type(path) is QueueingPath else ""
-        head = f"POST {self._prefix}/{path} HTTP/1.1\r\n{self._headers}{opt_in}Content-Length: {len(body)}\r\n\r\n"
+    def message(self, path: str, body: bytes, headers: str = "") -> bytes:
+        """Return a request. headers has the lines that only this one gets."""
+        if type(path) is QueueingPath:
+            headers += "Weir-Can-Queue: true\r\n"
+        head = f"POST {self._prefix}/{path} HTTP/1.1\r\n{self._headers}{headers}Content-Length: {len(body)}\r\n\r\n"
         return head.encode() + body
 
 

@@ -50,10 +50,11 @@ class Pings:
 class Attempt:
     """One try of a call at one node. It gets a share of the seconds that are left."""
 
-    __slots__ = ("_left", "_pings", "_share", "began", "limit")
+    __slots__ = ("_left", "_pings", "_share", "began", "headers", "limit")
 
-    def __init__(self, pings: Pings, began: float, share: float, left: float) -> None:
+    def __init__(self, pings: Pings, began: float, share: float, left: float, headers: str = "") -> None:
         self.began = began
+        self.headers = headers  # the lines that tell the node which call this is, and whether it is a retry
         self.limit = share  # seconds that it may take
         self._pings = pings
         self._share = share

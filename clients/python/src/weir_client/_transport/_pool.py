@@ -110,7 +110,7 @@ class Exchange:
         self._pool = pool
         self._attempt = attempt or Attempt(Pings(), monotonic(), seconds, seconds)
         self._step = seconds / TIMEOUT_STEPS
-        self._message = pool._address.message(path, body)
+        self._message = pool._address.message(path, body, self._attempt.headers)
         self._timeouts = _timeouts(self._attempt, self._step)
         self._connection: Connection | None = None
         self._response = Response()
