@@ -31,12 +31,14 @@ const batchTime = 10;
 
 type Actions = readonly (ApiAction | undefined)[];
 
-/** What a call needs if its requests may wait for a slot. */
+/** What a call needs if its requests may wait for a slot, or repeat releases. */
 export interface Queueing {
   /** Whether the call has the header that lets its takes wait for a slot. */
   readonly canQueue?: true;
   /** Whether the call tries even the nodes that takes omit after repeated timeouts. */
   readonly triesHungNodes?: boolean;
+  /** Whether no caller waits for the call. It then sends no pings, and the process may end during it. */
+  readonly isBackground?: true;
 }
 
 /** Returns a function that sends calls to a node. */
@@ -160,7 +162,8 @@ export class Nodes {
       node.calls++;
       try {
         const headers = doubtful && firstHeaders ? headersOfRetry(firstHeaders) : firstHeaders;
-        const [answers, response] = await post(node, path, bodies, share, attempt.extend, false, headers);
+        const extend = queueing?.isBackground ? undefined : attempt.extend;
+        const [answers, response] = await post(node, path, bodies, share, extend, queueing?.isBackground, headers);
         node.pings.noteAlive();
         node.awaited = performance.now();
         node.quickest = Math.min(node.quickest ?? Infinity, node.awaited - sent);

@@ -5,6 +5,7 @@ import type { ApiRequest, Decision, Refused } from "../types.js";
 import { repeated } from "./nodes.js";
 import type { Answer } from "./post.js";
 import type { Kind, Queue } from "./queue.js";
+import type { Releases } from "./releases.js";
 
 /** A request may wait if it has a {@link Waiter} under this key. JSON omits a symbol, and a spread in an override keeps it. */
 export const waiterKey = Symbol.for("weir-client.waiter");
@@ -39,14 +40,16 @@ const maxSilence = 60_000;
 /** The requests of one client that wait for a slot. */
 export class Waiters {
   readonly #queue: Queue;
+  readonly #releases: Releases;
   /** The waiters in the order of their latest asks. */
   readonly #all = new Set<Waiter>();
   #max: number;
 
-  constructor(queue: Queue, max: number) {
+  constructor(queue: Queue, releases: Releases, max: number) {
     const isCount = Number.isInteger(max) && max >= 0;
     if (!isCount) throw new TypeError(`maxWaiting: ${max} is not a whole number, 0 or more`);
     this.#queue = queue;
+    this.#releases = releases;
     this.#max = max;
   }
 
@@ -94,7 +97,7 @@ export class Waiters {
       }
     } finally {
       this.#all.delete(waiter);
-      await place.release();
+      await place.release(this.#releases);
       unwatch?.();
     }
   }
@@ -127,6 +130,8 @@ class Place {
   #unansweredSince: number | undefined;
   /** Whether a node may still keep the place, or a slot that an unanswered ask has taken for it. */
   #isAtNode = true;
+  /** Whether an ask may have taken a slot of which the client has not learnt. */
+  #mayHideSlot = false;
 
   constructor(queue: Queue, kind: Kind, request: ApiRequest, first: Placed, began: number) {
     this.pause = pauseOf(first);
@@ -178,18 +183,20 @@ class Place {
   }
 
   /** Releases the place, with any slot that an unanswered ask has taken, unless a node has ended the wait. */
-  async release(): Promise<void> {
+  async release(releases: Releases): Promise<void> {
     if (!this.#isAtNode) return;
     const release = { ...this.#request, action: "release", hold: this.#latest.place, mode: undefined, can_wait: undefined };
-    await this.#queue.add({ path: this.#kind.path, action: "release" }, release).catch(() => {}); // the place lapses by itself
+    await releases.sendPlace(this.#kind.path, release, this.#mayHideSlot);
   }
 
   async #send(kind: Kind, request: ApiRequest): Promise<Answer> {
     const askedAt = performance.now();
     const answer = await this.#queue.add(kind, request).catch((error) => {
       this.#unansweredSince ??= askedAt;
+      this.#mayHideSlot = true;
       throw error;
     });
+    if ("degraded" in answer && answer.degraded) this.#mayHideSlot = true;
     if (endsWait(answer)) this.#isAtNode = false;
     const mayCountTwice = this.#unansweredSince !== undefined && !isPlaced(answer);
     return mayCountTwice ? repeated(answer, kind.path, JSON.stringify(request)) : answer;

@@ -4,7 +4,7 @@ import { type Release, warnOfLoss } from "./slots.js";
 
 /** Slots that are renewed until their release. */
 export interface Held {
-  /** Resolves once weir has acknowledged the release, or the client has given up. */
+  /** Resolves once weir has acknowledged the release, or its first try has failed. */
   release: Release;
   /** Resolves after that. */
   released: Promise<void>;

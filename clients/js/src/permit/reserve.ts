@@ -1,4 +1,5 @@
 import { checkUnits } from "../actions.js";
+import type { Releases } from "../calls/releases.js";
 import type { CheckAnswer, CheckOptions, Costs, Decision } from "../types.js";
 import { release } from "./slots.js";
 
@@ -34,6 +35,7 @@ export async function reserveCosts<Answer extends Decision | CheckAnswer>(
   estimates: Costs,
   take: (costs: Costs) => Promise<Answer>,
   send: (fields: Fields, costs?: Costs) => Promise<unknown>,
+  releases: Releases,
 ): Promise<Answer & CostsReservation> {
   const reserved = new Map<string, number>();
   for (const [name, units] of Object.entries(estimates)) {
@@ -46,7 +48,7 @@ export async function reserveCosts<Answer extends Decision | CheckAnswer>(
     try {
       checkUsed(used, reserved);
     } catch (error) {
-      await release(answer.hold, send);
+      await release(answer, send, releases);
       throw error;
     }
     if (!answer.allowed || settled) return;
@@ -62,7 +64,7 @@ export async function reserveCosts<Answer extends Decision | CheckAnswer>(
     for (const [action, costs] of [["charge", charges], ["refund", refunds]] as const) {
       if (Object.keys(costs).length > 0) await send({ action, reserved_at: answer.reserved_at }, costs).catch((error) => errors.push(error));
     }
-    await release(answer.hold, send);
+    await release(answer, send, releases);
     if (errors.length > 0) throw errors[0];
   };
   return { ...answer, settle };
@@ -81,14 +83,15 @@ export async function reserve<Answer extends Decision | CheckAnswer>(
   estimate: number,
   take: (cost: number) => Promise<Answer>,
   send: (fields: Fields, cost?: number) => Promise<unknown>,
+  releases: Releases,
 ): Promise<Answer & Reservation> {
   checkUnits("estimate", estimate);
-  const reservation = await reserveCosts({ cost: estimate }, ({ cost }) => take(cost!), (fields, costs) => send(fields, costs?.cost));
+  const reservation = await reserveCosts({ cost: estimate }, ({ cost }) => take(cost!), (fields, costs) => send(fields, costs?.cost), releases);
   const settle = async (used: number) => {
     try {
       checkUnits("used", used);
     } catch (error) {
-      await release(reservation.hold, send);
+      await release(reservation, send, releases);
       throw error;
     }
     await reservation.settle({ cost: used });

@@ -1,9 +1,13 @@
+import type { Releases } from "../calls/releases.js";
 import { AwayError } from "../errors.js";
 import type { CheckAnswer, Decision } from "../types.js";
 import { warner } from "../warn.js";
 
-/** Frees slots. It never throws: slots that it cannot free expire. */
+/** Frees slots. It never throws, and waits only for the first try. If that fails, further tries follow in the background. */
 export type Release = () => Promise<void>;
+
+/** The answer to a take. */
+type Taken = Decision | CheckAnswer;
 
 /** Repeats the request of a take with another action. */
 type Send<Answer> = (fields: { action: "renew" | "release"; hold: string }) => Promise<Answer>;
@@ -17,12 +21,13 @@ function report(error: Error): undefined {
 }
 
 /** Frees the slots of a take, if it has any. */
-export async function release(hold: string | undefined, send: Send<unknown>): Promise<void> {
-  if (hold) await send({ action: "release", hold }).catch(report);
+export async function release({ hold, hold_for = 1 }: Taken, send: Send<unknown>, releases: Releases): Promise<void> {
+  if (hold) await releases.ensure(hold, hold_for, () => send({ action: "release", hold })).catch(report);
 }
 
 /** Renews the slots of a take until they are released. It renews three times in each hold, so one renewal may fail. */
-export function keep({ hold, hold_for = 1 }: Decision | CheckAnswer, send: Send<Decision | CheckAnswer>, signal?: AbortSignal): Release {
+export function keep(taken: Taken, send: Send<Taken>, releases: Releases, signal?: AbortSignal): Release {
+  const { hold, hold_for = 1 } = taken;
   if (!hold) return async () => {};
   let released: Promise<void> | undefined;
   const renew = async () => {
@@ -36,7 +41,7 @@ export function keep({ hold, hold_for = 1 }: Decision | CheckAnswer, send: Send<
   timer.unref?.(); // only Node has it
   return () => {
     clearInterval(timer);
-    released ??= release(hold, send);
+    released ??= release(taken, send, releases);
     return released;
   };
 }
