@@ -2,7 +2,7 @@
 
 import asyncio
 import threading
-from collections.abc import Coroutine, Sequence
+from collections.abc import Callable, Coroutine, Sequence
 from typing import Any
 
 import orjson
@@ -14,9 +14,11 @@ from .._types import Decision
 from ._background import Tests
 from ._health import ClusterHealth
 from ._nodes import LogError, Node, Nodes, Steps
-from ._queue import Job, Queue
+from ._queue import Job, Queue, Release
 from ._waiting import AsyncWaits, Waits, release_of
 from ._wire import DECIDE, QUEUE, place_of
+
+Repeat = Callable[[Release], None]  # takes a release whose first try may be lost
 
 
 class Sender:
@@ -26,11 +28,12 @@ class Sender:
     """
 
     def __init__(
-        self, addresses: Sequence[Address], health: ClusterHealth, timeout: float, log_error: LogError
+        self, addresses: Sequence[Address], health: ClusterHealth, timeout: float, log_error: LogError, repeat: Repeat
     ) -> None:
         nodes = [Node(address.url, Pool(address), i, health.nodes[i]) for i, address in enumerate(addresses)]
         self._queue = Queue(Nodes(nodes, health, timeout, log_error))
         self._tests = Tests(addresses, health, timeout)
+        self._repeat = repeat
         self.waits = Waits()
         # It guards the queue and its nodes. With a plain Lock, gevent would switch greenlets inside wait and
         # notify_all while the lock is held, and could then interrupt others while they wait for it.
@@ -39,13 +42,24 @@ class Sender:
 
     def send(self, job: Job) -> None:
         """Wait until the job has its answers."""
+        try:
+            with self._lock:
+                if not (batch := self._await_turn(job)):
+                    return
+                steps = self._queue.call(batch)
+                exchange = self._advance(batch, steps, None)
+            self._carry(batch, steps, exchange, may_hand_over=True)
+            self._tests.start()
+        finally:
+            if isinstance(job, Release) and job.may_be_lost():
+                self._repeat(job)
+
+    def send_all(self, jobs: Sequence[Job]) -> None:
+        """Wait until all jobs have their answers. They share calls."""
         with self._lock:
-            if not (batch := self._await_turn(job)):
-                return
-            steps = self._queue.call(batch)
-            exchange = self._advance(batch, steps, None)
-        self._carry(batch, steps, exchange, may_hand_over=True)
-        self._tests.start()
+            self._queue.waiting.update(dict.fromkeys(jobs))
+        for job in jobs:
+            self.send(job)
 
     def close(self) -> None:
         self.waits.stop()
@@ -124,11 +138,12 @@ class AsyncSender:
     """Serves one event loop. Each call is a task, so a cancelled caller does not affect the others."""
 
     def __init__(
-        self, addresses: Sequence[Address], health: ClusterHealth, timeout: float, log_error: LogError
+        self, addresses: Sequence[Address], health: ClusterHealth, timeout: float, log_error: LogError, repeat: Repeat
     ) -> None:
         nodes = [Node(each.url, AsyncPool(each, self.spawn), i, health.nodes[i]) for i, each in enumerate(addresses)]
         self._queue = Queue(Nodes(nodes, health, timeout, log_error))
         self._tests = Tests(addresses, health, timeout)
+        self._repeat = repeat
         self.waits = AsyncWaits()
         self._loop = asyncio.get_running_loop()
         self._futures: dict[Job, asyncio.Future[None]] = {}
@@ -150,6 +165,8 @@ class AsyncSender:
             raise
         finally:
             del self._futures[job]
+            if isinstance(job, Release) and job.may_be_lost():
+                self._repeat(job)
 
     def spawn(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
         """Start a task that aclose waits for."""
@@ -208,4 +225,4 @@ class AsyncSender:
                 job.undo(job, answer)
             if hold := answer.hold or place_of(answer):
                 path = DECIDE if job.path is QUEUE else job.path
-                self.spawn(self.send(Job(path, release_of(orjson.loads(body), hold))))
+                self.spawn(self.send(Release(path, release_of(orjson.loads(body), hold), answer.hold_for)))

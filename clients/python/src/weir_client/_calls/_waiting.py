@@ -14,7 +14,7 @@ import orjson
 
 from .._errors import AwayError
 from .._types import JSON, Decision
-from ._queue import Job
+from ._queue import Job, Release
 from ._reserve import with_hold
 from ._waiter import Waiter
 from ._wire import DECIDE, QUEUE, mark_repeated, place_of, without_place
@@ -22,6 +22,8 @@ from ._wire import DECIDE, QUEUE, mark_repeated, place_of, without_place
 # A waiter goes on asking for so many seconds while no node answers. Otherwise one lost call would let the queue in.
 PATIENCE = 3.0
 OUTAGE_PAUSE = 0.25  # seconds between two asks while no node answers
+# The release of a place is repeated for so many seconds. An answer with a place does not tell the bucket's hold.
+PLACE_HOLD = 300.0
 
 # Steps yield a job to send, or the seconds to sleep.
 type Steps[T] = Generator[Job | float, None, T]
@@ -42,6 +44,7 @@ class Wait:
         self._place = place_of(first.answers[0])
         self._unanswered_since: float | None = None  # when the first ask began that has failed since that answer
         self._is_at_node = True  # whether a node may still keep the place, or a slot that an unanswered ask has taken
+        self._may_hide_slot = False  # whether an ask may have taken a slot of which the client has not learnt
 
     def steps(self, waits: set[Wait]) -> Generator[Job | float]:
         """Set the final answer. waits has the requests that count in max_waiting."""
@@ -58,7 +61,8 @@ class Wait:
 
     def release(self) -> Job:
         """Return the job that releases the place, with any slot that an unanswered ask has taken."""
-        return Job(DECIDE, release_of(self._request, self._place))
+        hold_for = PLACE_HOLD if self._may_hide_slot else 0  # a mere place lapses by itself
+        return Release(DECIDE, release_of(self._request, self._place), hold_for, is_place=True)
 
     def _wait(self, waits: set[Wait]) -> Steps[Job]:
         deadline = self.waiter.deadline()
@@ -127,7 +131,9 @@ class Wait:
 
     def _ask(self, job: Job) -> Steps[None]:
         self.waiter.asked_at = monotonic()
+        had_doubt, self._may_hide_slot = self._may_hide_slot, True  # the caller may be interrupted during the ask
         yield job
+        self._may_hide_slot = had_doubt or job.may_be_lost()
         if _ends_wait(job):
             self._is_at_node = False
         if self._unanswered_since is None:
