@@ -187,6 +187,17 @@ for (const [name, build] of Object.entries(builds)) {
   }
 }
 
+test("the unread bodies of waiters stall no upload on their connection of HTTP/2", async (t) => {
+  const { weir, caller, occupy, places } = connect();
+  const post = await protocols["HTTP/2"]?.(t, await (builds.Node as Build)(weir, { caller: () => caller }, () => {}));
+  const release = await occupy();
+  t.after(() => weir.stopWaiting());
+  const answers = Array.from({ length: 4 }, () => post?.("x".repeat(2_000_000)).answer);
+  await until(() => places().size === 4);
+  await release();
+  assert.deepEqual(await Promise.all(answers), Array(4).fill("2000000"));
+});
+
 test("a connection serves its next request after a waiter whose long body nothing has read", async (t) => {
   const { weir, caller, occupy, places } = connect();
   const app = express().use(limiter(weir, { caller: () => caller })());

@@ -110,7 +110,7 @@ class WeirMiddleware:
             return await self._run_deferred(request, scope, outcome)
         decision = await self._gate.decide(scope, request, outcome, precedes_work=True)
         if not decision:
-            return await refuse(scope, send, decision)
+            return await refuse(scope, receive, send, decision)
 
         async def respond(message: _Message) -> None:
             if scope.get("method", "GET") != method:
@@ -128,7 +128,7 @@ class WeirMiddleware:
         """Count a request for which an option has raised a response. Send that, or weir's refusal."""
         target = self._targets.find(self.app, scope)
         decision = await self._gate.count_rejected(scope, target, outcome, response.status, ask_caller=False)
-        await refuse(scope, outcome.send, response if decision else decision)
+        await refuse(scope, outcome.receive, outcome.send, response if decision else decision)
 
     async def _run_after(self, outcome: AsyncOutcome, scope: _Scope, receive: _Receive, send: _Send) -> None:
         await outcome.permit._await_turn()

@@ -44,8 +44,12 @@ class Waiter:
     def has_left(self) -> bool:
         return False
 
+    def stalls_others(self) -> bool:
+        """Report whether the request's unread body may block its connection, so that it needs its last try now."""
+        return False
+
     def watch(self, wake: Callable[[], None]) -> None:
-        """Call wake when the visitor leaves. Only AsyncClient uses this."""
+        """Call wake when the visitor leaves, or the request begins to stall others. Only AsyncClient uses this."""
 
 
 _current: ContextVar[Waiter | None] = ContextVar("weir_client.waiter", default=None)

@@ -101,7 +101,7 @@ class Wait:
         return self in waits
 
     def _has_ended(self) -> bool:
-        return self._max_waiting() == 0 or self.waiter.has_left()
+        return self._max_waiting() == 0 or self.waiter.has_left() or self.waiter.stalls_others()
 
     def _may_wait_in(self, buckets: Collection[str]) -> Steps[bool]:
         """Report whether the bucket that is full may be one of these. An answer with a place does not name it."""

@@ -7,7 +7,7 @@ from .._permit import AsyncPermit, any_refunded
 from ._asgi_slots import Message, Receive, Scope, Send
 from ._forms import VISIT
 from ._outcome import BaseOutcome, LoginWatch
-from ._read_ahead import ReadAhead, may_read_ahead
+from ._read_ahead import ReadAhead, may_read_ahead, shares_connection
 from ._routers import asgi_lacks_route
 
 _STATUS_OF_SOCKET = {"websocket.accept": 101, "websocket.close": 403}
@@ -34,9 +34,18 @@ class AsyncOutcome(BaseOutcome):
             self._is_disconnected = True
             wake()
 
-        if self.read_ahead is None and may_read_ahead(self.meta):
-            self.read_ahead = ReadAhead(self._receive, leave)
+        def leave_body_unread() -> None:
+            if shares_connection(self.meta):
+                self.stalls_others = True
+                wake()
+
+        if self.read_ahead:
+            return
+        if may_read_ahead(self.meta):
+            self.read_ahead = ReadAhead(self._receive, leave, leave_body_unread)
             self._receive = self.read_ahead.receive
+        else:
+            leave_body_unread()
 
     async def receive(self) -> Message:
         message = await self._receive()

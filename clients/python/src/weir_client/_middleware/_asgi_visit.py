@@ -97,4 +97,4 @@ class AsyncVisit:
                 warn_of_cause(self._scope, _COUNTED_LATE)
         if not self._decision and not self._has_refused:
             self._has_refused = True
-            await refuse(self._scope, self._send, self._decision)
+            await refuse(self._scope, self._receive, self._send, self._decision)

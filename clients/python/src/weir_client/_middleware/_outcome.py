@@ -48,6 +48,7 @@ class BaseOutcome(abc.ABC):
     _excused: RequestError | None = None  # weir's rejection of a request for which the application has no route
     is_anonymous = False
     remedy: str | None = None  # replaces that of LoginWatch
+    stalls_others = False  # whether the request's unread body may block the other requests of its connection
 
     def __init__(
         self,

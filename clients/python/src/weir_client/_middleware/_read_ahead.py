@@ -1,4 +1,8 @@
-"""Notices that the visitor of an ASGI request leaves while the request waits for a slot."""
+"""Notices that the visitor of an ASGI request leaves while the request waits for a slot.
+
+All requests of an HTTP/2 connection share its receive window. If the unread bodies of waiters filled it, the upload
+that holds the slot could not finish. So a body that is too long to read ahead ends the wait there.
+"""
 
 import asyncio
 import math
@@ -17,11 +21,11 @@ class ReadAhead:
     A read that is under way is never cancelled before the request's end, because that could lose its message.
     """
 
-    def __init__(self, receive: Receive, on_disconnect: Callable[[], None]) -> None:
+    def __init__(self, receive: Receive, on_disconnect: Callable[[], None], on_long_body: Callable[[], None]) -> None:
         self._receive = receive
         self._messages: deque[Message | Exception] = deque()
         self._application_reads = False
-        self._task = asyncio.create_task(self._read(on_disconnect))
+        self._task = asyncio.create_task(self._read(on_disconnect, on_long_body))
 
     async def receive(self) -> Message:
         self._application_reads = True
@@ -37,7 +41,7 @@ class ReadAhead:
     def close(self) -> None:
         self._task.cancel()
 
-    async def _read(self, on_disconnect: Callable[[], None]) -> None:
+    async def _read(self, on_disconnect: Callable[[], None], on_long_body: Callable[[], None]) -> None:
         size = 0
         while size <= _MAX_BYTES and not self._application_reads:
             try:
@@ -50,6 +54,13 @@ class ReadAhead:
                 on_disconnect()
                 return
             size += _MESSAGE_BYTES + len(message.get("body", b""))
+            if size > _MAX_BYTES and message.get("more_body"):
+                on_long_body()
+
+
+def shares_connection(scope: Scope) -> bool:
+    """Report whether other requests may use the connection at the same time, as with HTTP/2 and HTTP/3."""
+    return str(scope.get("http_version")).startswith(("2", "3"))
 
 
 def may_read_ahead(scope: Scope) -> bool:

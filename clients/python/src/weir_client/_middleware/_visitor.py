@@ -22,6 +22,9 @@ class Visitor(Waiter):
     def has_left(self) -> bool:
         return self._outcome._has_left()
 
+    def stalls_others(self) -> bool:
+        return self._outcome.stalls_others
+
     def watch(self, wake: Callable[[], None]) -> None:
         self._outcome.watch(wake)
 
