@@ -106,7 +106,9 @@ test("a call has the node's host, path and token, and its length in bytes", asyn
     response.end(JSON.stringify([{ ...allowed, headers: { ...request.headers, url: request.url, sent } }]));
   });
   const weir = new Client({ nodes: [`http://127.0.0.1:${port}/a b`], whenAway: "throw", timeout: 60_000, token: "secret\n" });
-  assert.deepEqual((await weir.decide({ route: "€" })).headers, {
+  const { headers } = await weir.decide({ route: "€" });
+  assert.deepEqual(headers, {
+    "weir-call": headers["weir-call"],
     host: `127.0.0.1:${port}`,
     authorization: "Bearer secret",
     "content-type": "application/json",

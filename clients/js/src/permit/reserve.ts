@@ -86,7 +86,12 @@ export async function reserve<Answer extends Decision | CheckAnswer>(
   releases: Releases,
 ): Promise<Answer & Reservation> {
   checkUnits("estimate", estimate);
-  const reservation = await reserveCosts({ cost: estimate }, ({ cost }) => take(cost!), (fields, costs) => send(fields, costs?.cost), releases);
+  const reservation = await reserveCosts(
+    { cost: estimate },
+    ({ cost }) => take(cost!),
+    (fields, costs) => send(fields, costs?.cost),
+    releases,
+  );
   const settle = async (used: number) => {
     try {
       checkUnits("used", used);

@@ -86,7 +86,8 @@ const connectHTTP: Connect = (url, headers, maxAge) => {
         else noteAddress();
       };
       const start = (): http.ClientRequest => {
-        const started = library.request({ ...node, path: node.path + path, headers: { ...headers, ...further }, lookup: dial.lookup }, read);
+        const options = { ...node, path: node.path + path, headers: { ...headers, ...further }, lookup: dial.lookup };
+        const started = library.request(options, read);
         started.on("socket", watch).on("error", (error) => started === call && dial.failUnlessMoved(() => fail(error)));
         started.end(body);
         return started;
