@@ -109,5 +109,5 @@ func (c *conn) goAway() {
 	// The peer gets another period of silence to close the connection.
 	c.waitingSince.Store(now())
 	// If the write blocks, abort ends it.
-	go http2.NewFramer(c.Conn, nil).WriteGoAway(math.MaxInt32, http2.ErrCodeNo, nil)
+	go http2.NewFramer(c, nil).WriteGoAway(math.MaxInt32, http2.ErrCodeNo, nil)
 }
