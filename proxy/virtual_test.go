@@ -23,7 +23,9 @@ func init() {
 	fronttest.OpenAPIFile = "../httpfront/openapi.yaml"
 	fronttest.Build = func(n *fronttest.Node, s fronttest.Setup, log *slog.Logger) fronttest.Front {
 		self := func() ring.Member { return fronttest.Member(s.Name, ring.Active) }
-		return httpfront.New(httpfront.Config{Limiter: n.Limiter, Cluster: n.Cluster, Self: self, Now: n.Clock.Now, Log: log, Tokens: &n.Tokens})
+		return httpfront.New(httpfront.Config{
+			Limiter: n.Limiter, Cluster: n.Cluster, Self: self, Now: n.Clock.Now, Log: log, Tokens: &n.Tokens,
+		})
 	}
 }
 
