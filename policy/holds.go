@@ -6,6 +6,8 @@ import (
 	"encoding/hex"
 	"errors"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"weir/leaky"
@@ -66,18 +68,35 @@ func (h Holds) tag(ticket uint64, c *leaky.Check) uint32 {
 // instead. An error describes the problem with the hold.
 func (h Holds) SetTickets(checks []leaky.Check, action leaky.Action, hold string, try Try) error {
 	switch {
+	case action == leaky.Release && strings.Contains(hold, "/"):
+		return setTicketOfCall(checks, hold)
 	case action == leaky.Release || action == leaky.Renew:
 		return h.redeem(checks, hold)
 	case hold != "":
 		return errors.New("only the actions release and renew have one")
 	case action.Takes():
-		ticket := cmp.Or(try.Ticket, leaky.NewTicket())
-		for i := range checks {
-			if isSlots(checks[i].Rule) {
-				checks[i].Ticket = ticket
-			}
+		setTicket(checks, cmp.Or(try.Ticket, leaky.NewTicket()))
+	}
+	return nil
+}
+
+func setTicket(checks []leaky.Check, ticket uint64) {
+	for i := range checks {
+		if isSlots(checks[i].Rule) {
+			checks[i].Ticket = ticket
 		}
 	}
+}
+
+// setTicketOfCall serves a sender that has got no answer to any try of a take, and so lacks the hold. It sends CALL/INDEX instead: the
+// ID of the call, and the index of the take in it. The sender cannot know whether its take has slots, so their lack is no error.
+func setTicketOfCall(checks []leaky.Check, hold string) error {
+	slash := strings.LastIndex(hold, "/")
+	index, err := strconv.ParseUint(hold[slash+1:], 10, 32)
+	if err != nil || slash == 0 {
+		return errors.New("malformed; for a take without an answer, send its Weir-Call and its index in that call, as in 3k9x/0")
+	}
+	setTicket(checks, leaky.TicketFrom(leaky.HashCall([]byte(hold[:slash]))+index, false))
 	return nil
 }
 

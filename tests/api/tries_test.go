@@ -108,6 +108,32 @@ func TestRefusedRetryFreesTheSlotsOfItsFirstTry(t *testing.T) {
 	}
 }
 
+func TestReleaseByCallFreesOnlyTheSlotsOfOneTake(t *testing.T) {
+	t.Parallel()
+	c := nodetest.Start(t, 3, nodetest.ParsePolicy(t, triesRules+"  GET /plain: [once]\n"), testclock.New(), nodetest.Exact)
+	release := func(body, hold string) string { return fmt.Sprintf(`{"action":"release","hold":%q,%s`, hold, body[1:]) }
+	for path, body := range map[string]string{"/v1/decide": slotRequest, "/v1/check": slotCheck} {
+		sendTry(t, c, path, "["+body+","+body+"]", "Weir-Call: a/b")
+		var used []int
+		for _, hold := range []string{"other/0", "a/b/2", "a/b/1", "a/b/1", "a/b/0"} {
+			sendTry(t, c, path, release(body, hold))
+			used = append(used, slotsInUse(t, c))
+		}
+		same(t, "slots after each release at "+path, fmt.Sprint(used), "[2 2 1 1 0]")
+	}
+	for path, body := range map[string]string{
+		"/v1/decide": `{"route":"GET /plain","caller":{"account":"1"}}`,
+		"/v1/check":  `{"checks":[{"key":"o","limit":1,"window":"1h"}]}`,
+	} {
+		same(t, "a release without slots", parseSome[queueAnswer](t, sendTry(t, c, path, release(body, "a/0"))).Allowed, true)
+		same(t, "the take after it", parseSome[queueAnswer](t, sendTry(t, c, path, body)).Allowed, true)
+	}
+	for _, hold := range []string{"/0", "a/", "a/-1", "a/x"} {
+		status, _ := c.Post("/v1/decide", "application/json", release(slotRequest, hold))
+		same(t, "the status for "+hold, status, http.StatusBadRequest)
+	}
+}
+
 func TestOnlyLeasesLapseBeforeTheirHoldEnds(t *testing.T) {
 	t.Parallel()
 	c := nodetest.Start(t, 3, nodetest.ParsePolicy(t, triesRules), testclock.New(), nodetest.Exact)

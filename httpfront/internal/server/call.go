@@ -3,7 +3,7 @@ package server
 import (
 	"bytes"
 
-	"github.com/dchest/siphash"
+	"weir/leaky"
 )
 
 // CallHeaders has what the headers that begin with Weir- say about all requests in a call's body.
@@ -27,7 +27,7 @@ func (h *CallHeaders) read(name, value []byte) {
 	}
 	switch name = name[len(prefix):]; {
 	case is(name, "Call") && len(value) > 0:
-		h.ID = siphash.Hash(0, 0, value)
+		h.ID = leaky.HashCall(value)
 	case is(name, "Retry"):
 		h.IsRetry = is(value, "true")
 	case is(name, "Renews"):
