@@ -1,5 +1,7 @@
 package shard
 
+import "cmp"
+
 const Spread = spread
 
 // Rebuild drops every expired word, even where Sweep would not find it worth the work.
@@ -45,7 +47,7 @@ func (t *Table) Waiters(fingerprint uint64) int { return len(t.queues.byCount[fi
 // CachedSlots returns how many slots of a count's row the table has cached.
 func (t *Table) CachedSlots(fingerprint uint64) int {
 	if cache := t.cachedSlots.Load(); cache != nil {
-		return len(cache.byCount[fingerprint])
+		return len(cmp.Or(cache.byCount[fingerprint], new(cachedRow)).words)
 	}
 	return 0
 }

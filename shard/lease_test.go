@@ -1,6 +1,7 @@
 package shard_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -8,12 +9,13 @@ import (
 	"weir/shard"
 )
 
-// leaseTable is a table with a clock, and one count that has a single slot.
+// leaseTable is a table with a clock, and one count that at first has a single slot.
 type leaseTable struct {
 	*shard.Table
 	t       *testing.T
 	now     int64
 	hold    time.Duration
+	limit   int64
 	replica *shard.Table // replica gets only the reported changes.
 }
 
@@ -37,11 +39,12 @@ func withLeaseTables(t *testing.T, test func(*leaseTable)) {
 }
 
 func newLeaseTable(t *testing.T, room *shard.Room) *leaseTable {
-	return &leaseTable{Table: shard.NewTable(room), t: t, now: 1e18, hold: 5 * time.Minute, replica: shard.NewTable(shard.NewRoom(0))}
+	replica := shard.NewTable(shard.NewRoom(0))
+	return &leaseTable{Table: shard.NewTable(room), t: t, now: 1e18, hold: 5 * time.Minute, limit: 1, replica: replica}
 }
 
 func (l *leaseTable) check(ticket uint64) *leaky.Check {
-	rule, _ := leaky.NewRule(leaky.Slots, 1, l.hold)
+	rule, _ := leaky.NewRule(leaky.Slots, l.limit, l.hold)
 	return &leaky.Check{Fingerprint: 2, Rule: rule, Cost: 1, Ticket: ticket}
 }
 
@@ -157,5 +160,36 @@ func TestLeaseSurvivesAnEditOfHold(t *testing.T) {
 			l.expect("the second in which a renewed slot is free", l.watch(33, lease), 0)
 			l.expect("the second in which a silent slot is free", l.watch(60, 0), 12)
 		})
+	}
+}
+
+func TestLeaseOfADeadSenderLapsesAfterAnEditOfHold(t *testing.T) {
+	for _, hold := range []time.Duration{20 * time.Second, 6 * time.Minute} {
+		withLeaseTables(t, func(l *leaseTable) {
+			l.apply(leaky.Take, lease)
+			l.watch(33, lease)
+			l.hold = hold
+			l.expect("the second in which the slot is free", l.watch(60, 0), 12)
+		})
+	}
+}
+
+// A long row is cached, and is searched for lapsed leases only every few seconds.
+func TestOnlySilentLeasesOfALongRowLapse(t *testing.T) {
+	l := newLeaseTable(t, shard.NewRoom(0))
+	l.limit = 100
+	for n := range uint64(90) {
+		l.apply(leaky.Take, leaky.TicketFrom(1+n, n%3 > 0)) // One in three is no lease.
+	}
+	var free []int64
+	for range 6 {
+		l.now += int64(3 * time.Second)
+		for n := uint64(1); n < 90; n += 3 {
+			l.apply(leaky.Renew, leaky.TicketFrom(1+n, true))
+		}
+		free = append(free, l.apply(leaky.Peek, 999).Remaining)
+	}
+	if want := []int64{10, 10, 10, 40, 40, 40}; !slices.Equal(free, want) {
+		t.Errorf("free slots every three seconds: %v, want %v", free, want)
 	}
 }

@@ -22,9 +22,16 @@ const shortRow = 32
 // first word says when the slot expires.
 type slotCache struct {
 	mu sync.Mutex
-	// byCount has the words by the fingerprint of their count, from slot 0 on. The mutex protects only the map, because
+	// byCount has the rows by the fingerprint of their count. The mutex protects only the map, because
 	// actions on one count never overlap.
-	byCount map[uint64][]int64
+	byCount map[uint64]*cachedRow
+}
+
+// cachedRow is the cache of one row.
+type cachedRow struct {
+	words []int64 // words has the first word of each slot, from slot 0 on.
+	// lapsedBefore is that of the row's last survey. It changes only every few seconds, and until then no further lease can lapse.
+	lapsedBefore int64
 }
 
 // dropSlotCache discards the cached slots of all rows. It must be called after a write, not before it. Then a concurrent survey
@@ -35,7 +42,8 @@ func (t *Table) dropSlotCache() {
 	}
 }
 
-// loadCachedSlots sets the row's field cached. If the row is long, the cache then has at least that many slots.
+// loadCachedSlots sets the row's field cached for a survey. If the row is long, the cache then has at least that many slots. It also
+// spares the survey the search for lapsed leases, if an earlier survey has made the same search.
 func (r *slotRow) loadCachedSlots(length int64) {
 	isLong := length > shortRow
 	cache := r.table.cachedSlots.Load()
@@ -43,22 +51,32 @@ func (r *slotRow) loadCachedSlots(length int64) {
 		if !isLong {
 			return
 		}
-		cache = &slotCache{byCount: map[uint64][]int64{}}
+		cache = &slotCache{byCount: map[uint64]*cachedRow{}}
 		r.table.cachedSlots.Store(cache)
 	}
 	cache.mu.Lock()
 	defer cache.mu.Unlock()
-	r.cached = cache.byCount[r.check.Fingerprint] // A row that has become short must still update its cache.
+	row := cache.byCount[r.check.Fingerprint] // A row that has become short must still update its cache.
+	if row == nil {
+		if !isLong {
+			return
+		}
+		row = new(cachedRow)
+		cache.byCount[r.check.Fingerprint] = row
+	}
+	r.cached = row.words
 	if invariants.Enabled {
 		r.verifyCachedSlots()
 	}
-	if !isLong || int64(len(r.cached)) >= length {
-		return
+	for slot := int64(len(row.words)); isLong && slot < length; slot++ {
+		row.words = append(row.words, r.get(firstWord(slot)))
 	}
-	for slot := int64(len(r.cached)); slot < length; slot++ {
-		r.cached = append(r.cached, r.get(firstWord(slot)))
+	r.cached = row.words
+	if r.lapsedBefore <= row.lapsedBefore {
+		r.lapsedBefore = 0
+	} else {
+		row.lapsedBefore = r.lapsedBefore
 	}
-	cache.byCount[r.check.Fingerprint] = r.cached
 }
 
 // verifyCachedSlots panics if the cache contradicts the table. A rebuild may have dropped words that have expired.

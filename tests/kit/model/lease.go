@@ -29,8 +29,7 @@ func (c *check) lapse() {
 		return slices.ContainsFunc(arrivals, func(at time.Time) bool { return at.After(silentUntil) && !at.Add(grace).After(c.now) })
 	}
 	c.count.ledger = slices.DeleteFunc(c.count.ledger, func(t take) bool {
-		isUnderThisHold := t.returns.Sub(t.at) == c.Span // After an edit, a slot is no lease until its next renewal.
-		if !c.leases.holds[t.hold] || !isUnderThisHold || !t.returns.After(c.now) {
+		if !c.leases.holds[t.hold] || !t.returns.After(c.now) {
 			return false
 		}
 		hasLapsed := isShownBy(c.count.arrivals, t.at.Add(2*grace))
