@@ -1,9 +1,11 @@
 package limiter
 
 import (
+	"cmp"
 	"time"
 
 	"weir/cluster/txn"
+	"weir/leaky"
 	"weir/policy/fastjson"
 )
 
@@ -32,12 +34,18 @@ type Receipt struct {
 	ReservedAt string        // ReservedAt is set if a period has counted. It directs a charge or a refund to that period.
 	Hold       string        // Hold is set if the take holds slots. It releases or renews them.
 	HoldFor    time.Duration // HoldFor is the time until the first of these slots frees itself.
+
+	// enforcedFor is HoldFor without the buckets in shadow mode, or nil if that makes no difference. It is 0 if no other bucket has slots.
+	enforcedFor *time.Duration
 }
 
 // receipt returns the receipt of a take that was planned at that instant.
 func (l *Limiter) receipt(t *txn.Txn, now time.Time) (r Receipt) {
 	if !t.Refused() {
 		r.Hold, r.HoldFor = l.engine.Keys.Holds().Hold(t.Checks)
+		if lasts := enforcedHold(t.Checks); lasts != r.HoldFor {
+			r.enforcedFor = new(lasts)
+		}
 	}
 	for i := 0; i < len(t.Checks) && (t.Each || !t.Refused()); i++ {
 		if t.Outcomes[i].Allowed && t.Checks[i].Rule.Traits().Calendar {
@@ -47,6 +55,16 @@ func (l *Limiter) receipt(t *txn.Txn, now time.Time) (r Receipt) {
 	return r
 }
 
+// enforcedHold returns the shortest hold of the slots that a take occupies in enforced buckets, or 0 if it occupies none.
+func enforcedHold(checks []leaky.Check) (shortest time.Duration) {
+	for i := range checks {
+		if c := &checks[i]; c.Rule.Traits().Tickets && c.Cost > 0 && !c.Shadow {
+			shortest = min(cmp.Or(shortest, c.Rule.Window()), c.Rule.Window())
+		}
+	}
+	return shortest
+}
+
 func (r *Receipt) appendJSONFields(dst []byte) []byte {
 	if r.ReservedAt != "" {
 		dst = fastjson.AppendString(append(dst, `,"reserved_at":`...), r.ReservedAt)
@@ -54,6 +72,9 @@ func (r *Receipt) appendJSONFields(dst []byte) []byte {
 	if r.Hold != "" {
 		dst = fastjson.AppendString(append(dst, `,"hold":`...), r.Hold)
 		dst = ceilMillis(r.HoldFor).appendSeconds(append(dst, `,"hold_for":`...))
+	}
+	if r.enforcedFor != nil {
+		dst = ceilMillis(*r.enforcedFor).appendSeconds(append(dst, `,"enforced_for":`...))
 	}
 	return dst
 }

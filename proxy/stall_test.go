@@ -464,3 +464,25 @@ func TestStalledDownloadEndsOnRealSockets(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyTheHoldOfAnEnforcedBucketCutsOffADownload(t *testing.T) {
+	const rules = `{version: 1, buckets: {trial: {limit: 2, hold: 10s, enforce: false}, slots: {limit: 2, hold: 30s}},
+  routes: {"GET /trial/:what": [trial], "*": [trial, slots]}}`
+	for _, c := range []struct {
+		path       string
+		pause      time.Duration
+		isComplete bool
+	}{
+		{"/trial/download", ages, true},
+		{"/both/download", 29 * time.Second, true},
+		{"/both/download", ages, false},
+	} {
+		virtually(t, rules, "http", stallApp, func(t *testing.T, s *virtualSite) {
+			resp := s.usualGuest().get(c.path)
+			time.Sleep(c.pause)
+			if n, _ := io.Copy(io.Discard, resp.Body); (n == download) != c.isComplete {
+				t.Errorf("%s gets %d of %d bytes after a pause of %v", c.path, n, download, c.pause)
+			}
+		})
+	}
+}
