@@ -3,6 +3,7 @@ package weir
 import (
 	"context"
 	"errors"
+	"strconv"
 	"time"
 )
 
@@ -15,19 +16,52 @@ const (
 	longestReleasePause = 4 * time.Second
 	// maxRepeatedReleases bounds the releases that a client repeats at a time. The slots of further ones lapse or expire.
 	maxRepeatedReleases = 1000
+	// unknownHold is how long the release of a take without an answer is repeated.
+	unknownHold = 5 * time.Minute
 )
 
 // release sends the first try of the release, and returns its error. Further tries follow in the background.
 func (s *slots) release(ctx context.Context) error {
 	answer := s.send(ctx, Release, false)
 	if answer.mayBeLost() {
-		if s.client.repeatedReleases.Add(1) <= maxRepeatedReleases {
-			go s.repeatRelease()
-		} else {
-			s.client.repeatedReleases.Add(-1)
-		}
+		s.startRepeating(maxRepeatedReleases)
 	}
 	return answer.err
+}
+
+// noteHold notes the hold of an answer, which may be empty.
+func (c *Client) noteHold(hold string) {
+	if hold != "" && !c.hasHadSlots.Load() {
+		c.hasHadSlots.Store(true)
+	}
+}
+
+// lostHold returns what a release can send in place of the hold, if a node may have given slots to the request at that index of a
+// call that has ended with err. Otherwise it returns "". A lease needs no release, because it lapses.
+func (c *Client) lostHold(call *call, index int, err error) string {
+	isDoubtful := call.mayHaveCounted && errors.Is(err, ErrAway)
+	if !isDoubtful || call.id == "" || call.renews || !c.hasHadSlots.Load() {
+		return ""
+	}
+	return call.id + "/" + strconv.Itoa(index)
+}
+
+// releaseLost releases the slots of a [Client.lostHold] in the background. s may be nil. Many such takes have no slots, so they leave
+// half of the repetitions to those that have some.
+func (s *slots) releaseLost() {
+	if s != nil {
+		s.holdFor = unknownHold
+		s.startRepeating(maxRepeatedReleases / 2)
+	}
+}
+
+// startRepeating starts to repeat the release, unless so many are being repeated.
+func (s *slots) startRepeating(most int32) {
+	if s.client.repeatedReleases.Add(1) > most {
+		s.client.repeatedReleases.Add(-1)
+		return
+	}
+	go s.repeatRelease()
 }
 
 // repeatRelease tries the release until a holder has answered it, the slots have expired, or the client is closed.

@@ -16,6 +16,7 @@ import java.util.function.LongSupplier;
 final class Releases {
   private static final Duration FIRST_PAUSE = Duration.ofSeconds(1);
   private static final Duration LONGEST_PAUSE = Duration.ofSeconds(4);
+  private static final Duration UNKNOWN_HOLD = Duration.ofMinutes(5); // for a take without an answer
   private static final int MAX_REPEATED = 1000; // at a time; the slots of further releases expire
 
   interface Sleep {
@@ -27,6 +28,7 @@ final class Releases {
   private final Weir weir;
   private final LongSupplier nanoTime;
   private final Sleep sleep;
+  private volatile boolean expectsSlots;
 
   Releases(Weir weir, LongSupplier nanoTime, Sleep sleep) {
     this.weir = weir;
@@ -36,7 +38,28 @@ final class Releases {
 
   /** Waits for the first try. Further tries follow in the background, until the slots have expired after holdFor. */
   void send(JsonObject release, Duration holdFor) {
-    if (trySend(release) || !room.tryAcquire()) {
+    if (!trySend(release)) {
+      startRepeating(release, holdFor);
+    }
+  }
+
+  /** Notes that the policy has slots. Until then, a take without an answer gets no release. */
+  void expectSlots() {
+    expectsSlots = true;
+  }
+
+  /** Releases a take that got no answer, in the background. Many such takes have no slots, so they leave half of the room to others. */
+  void sendLost(JsonObject take, String hold) {
+    if (expectsSlots && room.availablePermits() > MAX_REPEATED / 2) {
+      JsonObject release = take.deepCopy();
+      release.addProperty("action", "release");
+      release.addProperty("hold", hold);
+      startRepeating(release, UNKNOWN_HOLD);
+    }
+  }
+
+  private void startRepeating(JsonObject release, Duration holdFor) {
+    if (!room.tryAcquire()) {
       return;
     }
     try {

@@ -78,7 +78,7 @@ public final class WeirFilter extends HttpFilter {
     proxies.check(request, take.getAsJsonObject("caller"));
     JsonObject decision;
     try {
-      decision = weir.take(take).orElse(null);
+      decision = weir.take(take, hold -> releases.sendLost(take, hold)).orElse(null);
     } catch (Weir.Rejection rejection) {
       if (!List.of("path", "method").contains(rejection.field)) {
         throw rejection; // a mistake in the policy, the token or this filter
@@ -92,6 +92,9 @@ public final class WeirFilter extends HttpFilter {
       return;
     }
 
+    if (decision.has("hold")) {
+      releases.expectSlots();
+    }
     boolean allowed = decision.get("allowed").getAsBoolean();
     if (!allowed) {
       forbidCaching(response); // first, because the policy may set that header

@@ -49,6 +49,18 @@ func testLostCallsCostNoSlot(t *testing.T, weir *filterProxy, v *springVisitor) 
 	same(t, "the tries", strings.Join(tries, ", "), "1 [] [], 1 [] [], 1 [true] [], 2 [] []")
 	mu.Unlock()
 
+	weir.intercept(t, func(call filterCall, w http.ResponseWriter, r *http.Request, node http.Handler) {
+		if call == (filterCall{"", "/job/plain"}) {
+			node.ServeHTTP(httptest.NewRecorder(), r)
+			w.WriteHeader(http.StatusBadGateway)
+			return
+		}
+		node.ServeHTTP(w, r)
+	})
+	v.user = "ann"
+	v.repeat("GET /job/plain", 1)
+	eventually(t, "a take without any answer is released", func() bool { return v.repeat("GET /slot", 1) == "200" })
+
 	// A repetition reaches the node only after the response, which therefore cannot have waited for it.
 	var releases atomic.Int64
 	answered := make(chan struct{})
@@ -62,7 +74,6 @@ func testLostCallsCostNoSlot(t *testing.T, weir *filterProxy, v *springVisitor) 
 		}
 		node.ServeHTTP(w, r)
 	})
-	v.user = "ann"
 	same(t, "after a lost release", v.repeat("GET /job/plain", 1)+" "+v.repeat("GET /slot", 1), "200 429")
 	close(answered)
 	eventually(t, "a repetition frees the slot", func() bool { return v.repeat("GET /slot", 1) == "200" })

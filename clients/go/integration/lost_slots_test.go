@@ -97,6 +97,32 @@ func TestRetryAfterALostAnswerTakesNoSecondSlot(t *testing.T) {
 	}
 }
 
+func TestTakeWithoutAnyAnswerLeavesNoSlot(t *testing.T) {
+	check := weir.Check{Key: "k", Limit: 4, Hold: time.Hour}
+	peek := jobOf(visitorIP)
+	peek.Action = weir.Peek
+	for name, take := range map[string]func(*weir.Client){
+		"Decide":    func(c *weir.Client) { c.Decide(ctx, jobOf(visitorIP)) },
+		"DecideAll": func(c *weir.Client) { c.DecideAll(ctx, []weir.Request{peek, jobOf(visitorIP)}) },
+		"Check":     func(c *weir.Client) { c.Check(ctx, weir.All, check) },
+	} {
+		withQueue(t, fourShared, func(t *testing.T, w *queueWorld) {
+			c, link := w.process("api")
+			rival, _ := w.process("rival")
+			used := func() int {
+				result, _ := rival.Peek(ctx, weir.All, check)
+				return inUse(rival) + int(result.Checks[0].Used)
+			}
+			take(c)
+			link.lostAnswers.Store(2)
+			take(c)
+			same(t, "slots in use after "+name, used(), 2)
+			time.Sleep(1500 * time.Millisecond)
+			same(t, "slots in use soon after "+name, used(), 1)
+		})
+	}
+}
+
 func TestRetryThatAnotherBucketRefusesLeavesNoSlot(t *testing.T) {
 	const rules = `{version: 1, buckets: {once: {limit: 1, window: 1h}, jobs: {limit: 4, hold: 5m}}, routes: {"*": [once, jobs]}}`
 	withQueue(t, rules, func(t *testing.T, w *queueWorld) {

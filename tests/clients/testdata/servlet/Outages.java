@@ -70,7 +70,7 @@ public final class Outages extends AbstractList<URI> {
 
   private void take() {
     try {
-      weir.take(new JsonObject());
+      weir.take(new JsonObject(), _ -> {});
     } catch (Weir.Rejection expected) {
       // the filter's own tests cover it
     }
