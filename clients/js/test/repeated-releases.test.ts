@@ -16,7 +16,7 @@ function lose(): never {
   throw new Error("lost");
 }
 
-/** Returns a client, and a node whose answers the test can replace. It records each release, and its time in seconds. */
+/** Returns a client, and a node whose answers the test can replace. It records each call, each release, and its time in seconds. */
 function scripted(t: TestContext, options: Partial<ClientOptions> = {}) {
   const releases: ApiRequest[] = [];
   const tries: number[] = [];
@@ -28,10 +28,14 @@ function scripted(t: TestContext, options: Partial<ClientOptions> = {}) {
     tries.push(seconds);
     return node.release(seconds);
   };
-  const fetch = async (_: unknown, call?: RequestInit) => Response.json(JSON.parse(String(call?.body)).map(answer));
+  const calls: { path: string; id: string | null }[] = [];
+  const fetch = async (url: unknown, call?: RequestInit) => {
+    calls.push({ path: new URL(String(url)).pathname, id: new Headers(call?.headers).get("weir-call") });
+    return Response.json(JSON.parse(String(call?.body)).map(answer));
+  };
   const { weir, pass } = fake(t, { fetch, ...options });
   const began = performance.now();
-  return { weir, node, pass, releases, tries };
+  return { weir, node, pass, calls, releases, tries };
 }
 
 const endings: Record<string, (weir: Client) => Promise<unknown>> = {
@@ -130,3 +134,106 @@ for (const transport of ["undefined", "fetch"]) {
     assert.deepEqual(await running, { stdout: "", stderr: "" });
   });
 }
+
+/** Like {@link scripted}, with a client that has seen the answer `first`. No further take is answered. */
+async function unanswered(t: TestContext, first: object = taken, options: Partial<ClientOptions> = {}) {
+  const script = scripted(t, options);
+  script.node.take = () => first;
+  await script.weir.decide(request);
+  script.node.take = lose;
+  script.node.release = () => allowed;
+  return script;
+}
+
+const releaseOf = (take: object, hold: string) => ({ ...take, action: "release", hold });
+
+for (const [name, first] of Object.entries({ hold: taken, place: { ...allowed, allowed: false, place: "p" } })) {
+  test(`a take without an answer is released by its call, once the client has seen a ${name}`, async (t) => {
+    const { weir, pass, calls, releases, tries } = await unanswered(t, first);
+    await weir.decide({ ...request, mode: "all", can_wait: true });
+    await pass(3000);
+    assert.deepEqual([tries, releases], [[1], [releaseOf(request, `${calls[1]?.id}/0`)]]);
+  });
+}
+
+test("each take of a shared call is released by its index", async (t) => {
+  const { weir, pass, calls, releases } = await unanswered(t);
+  const other = { route: "GET /" };
+  await Promise.all([weir.decide(request), weir.decide(other)]);
+  await pass(1000);
+  assert.deepEqual(releases, [releaseOf(request, `${calls[1]?.id}/0`), releaseOf(other, `${calls[1]?.id}/1`)]);
+});
+
+test("decideAll releases neither peeks nor asks with a place", async (t) => {
+  const { weir, pass, calls, releases } = await unanswered(t);
+  await weir.decideAll([{ ...request, action: "peek" }, { ...request, place: "p" }, null as never, request]);
+  await pass(1000);
+  assert.deepEqual(releases, [releaseOf(request, `${calls[1]?.id}/3`)]);
+});
+
+test("a check without an answer is released at its own path", async (t) => {
+  const { weir, pass, calls, releases } = await unanswered(t);
+  await weir.check(checks);
+  await pass(1000);
+  assert.deepEqual([calls.at(-1)?.path, releases], ["/v1/check", [releaseOf({ checks }, `${calls[1]?.id}/0`)]]);
+});
+
+test("a take is not released if no node can have processed it", async (t) => {
+  const { weir, node, pass, tries } = await unanswered(t);
+  node.take = () => ({ error: { status: 503, detail: "this node is not ready to decide" } });
+  await weir.decide(request);
+  await pass(1000);
+  assert.deepEqual(tries, []);
+});
+
+test("a take is not released before the client has seen a hold", async (t) => {
+  const { weir, pass, tries } = await unanswered(t, allowed);
+  await weir.decide(request);
+  await pass(1000);
+  assert.deepEqual(tries, []);
+});
+
+test("the release of a take without an answer is repeated until a 400 ends it silently", async (t) => {
+  const [onAway, warn, error] = [t.mock.fn(), t.mock.method(console, "warn"), t.mock.method(console, "error")];
+  const { weir, node, pass, tries } = await unanswered(t, taken, { onAway });
+  node.release = (seconds) => (seconds < 3 ? lose() : invalid("hold"));
+  await weir.decide(request);
+  await pass(8000);
+  assert.deepEqual(tries, [1, 1, 3]); // a call tries the only address twice
+  assert.deepEqual([onAway.mock.callCount(), warn.mock.callCount(), error.mock.callCount()], [1, 0, 0]);
+});
+
+test("takes without an answer get half of the repetitions", async (t) => {
+  const { weir, pass, tries } = await unanswered(t);
+  await weir.decideAll(Array(501).fill(request));
+  await pass(1000);
+  assert.equal(tries.length, 500);
+});
+
+test("a take is released if its retry is rejected", async (t) => {
+  const { weir, calls, pass, settle } = fake(t);
+  const first = weir.decide(request);
+  await settle();
+  await calls[0]?.answer([taken]);
+  await first;
+  const rejected = assert.rejects(weir.decide(request));
+  await settle();
+  await calls[0]?.lose();
+  await calls[0]?.answer({ status: 429, detail: "too many calls" }, 429);
+  await rejected;
+  await pass(1000);
+  assert.equal(calls[0]?.requests[0].action, "release");
+});
+
+test("a take is released if an overloaded node lets it time out", async (t) => {
+  const { weir, calls, pings, pass, settle } = fake(t);
+  const first = weir.decide(request);
+  await settle();
+  await calls[0]?.answer([taken]);
+  await first;
+  Object.assign(pings, { status: 200, answer: '{"patience":1}' });
+  const away = weir.decide(request);
+  await pass(2100);
+  await away;
+  assert.equal(calls[0]?.requests[0].action, "release");
+});

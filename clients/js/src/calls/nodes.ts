@@ -11,7 +11,7 @@ import { Hints, isFromPrimary, type Keys } from "./hints.js";
 import { mistakeLogger, remedyForFailure, remedyForProblem } from "./mistakes.js";
 import { checkNamespaces } from "./namespace.js";
 import { Attempt, Pings } from "./patience.js";
-import { type Address, type Answer, checkLength, post, shown } from "./post.js";
+import { type Address, type Answer, checkLength, ProxyError, post, shown } from "./post.js";
 import { Pace } from "./slow.js";
 import { Standby } from "./standby.js";
 
@@ -41,6 +41,9 @@ export interface Queueing {
   readonly isBackground?: true;
 }
 
+/** Takes a call that has failed although a node may have processed it. `id` is its header `Weir-Call`. */
+type OnUnanswered = (path: string, bodies: readonly string[], id: string) => void;
+
 /** Returns a function that sends calls to a node. */
 type Connector = (url: string) => Send;
 
@@ -55,6 +58,8 @@ export class Nodes {
   readonly urls: readonly string[];
   /** Whether this process was short of CPU time at the latest answer. */
   isSaturated = false;
+  /** Called only after some answer has had a hold or a place, because a client without concurrency limits has nothing to release. */
+  onUnanswered: OnUnanswered | undefined;
   readonly #processLoad = new Load();
   readonly #connect: Connector;
   readonly #nodes: Node[];
@@ -64,6 +69,7 @@ export class Nodes {
   readonly #tests: Tests;
   readonly #timeout: number;
   readonly #logMistake = mistakeLogger();
+  #hasSeenSlots = false;
   #next: number; // the node that the next call starts with
   #announced: Node | undefined; // the latest to say that it is the primary, unless it has stopped
 
@@ -171,19 +177,21 @@ export class Nodes {
         node.health.succeed();
         this.#notePace(node, sent, bodies.length > 1);
         if (node === this.#announced) this.#tests.start(node.awaited); // the primary may be new
+        this.#hasSeenSlots ||= answers.some((answer) => "hold" in answer || "place" in answer);
         return doubtful ? answers.map((answer, i) => repeated(answer, path, bodies[i]!)) : answers;
       } catch (error) {
         if (error instanceof RequestError) {
-          this.#logMistake(`${shown(node.url)} ${error.message}`, remedyForProblem(error.problem));
+          if (!queueing?.isBackground) this.#logMistake(`${shown(node.url)} ${error.message}`, remedyForProblem(error.problem));
           node.health.succeed();
+          if (doubtful || error instanceof ProxyError) this.#noteUnanswered(path, bodies, firstHeaders);
           throw error;
         }
         this.#logMistake(`${shown(node.url)} ${(error as Error).message}`, remedyForFailure((error as Error).message));
         const now = performance.now();
         left -= Math.min(attempt.limit, now - sent); // more has passed if this process was busy
         failures.push(`${shown(node.url)} ${(error as Error).message}`);
-        if (attempt.isQueued && left < share / 10) break; // it timed out; to skip the node would leave more requests uncounted
         doubtful ||= !(error instanceof NotProcessed);
+        if (attempt.isQueued && left < share / 10) break; // it timed out; to skip the node would leave more requests uncounted
         const mayRepeat = !once || !doubtful;
         const getsSecondTry = mayRepeat && left > 0 && nodes[i + 1] === node;
         if (!getsSecondTry) node.health.fail(sent, share);
@@ -193,7 +201,13 @@ export class Nodes {
         node.calls--;
       }
     }
+    if (doubtful) this.#noteUnanswered(path, bodies, firstHeaders);
     throw away(failures);
+  }
+
+  #noteUnanswered(path: string, bodies: readonly string[], headers: Record<string, string> | undefined): void {
+    const id = headers?.["weir-call"];
+    if (id && this.#hasSeenSlots) this.onUnanswered?.(path, bodies, id);
   }
 
   #notePace({ url, health, awaited: now }: Node, sent: number, isBatch: boolean): void {

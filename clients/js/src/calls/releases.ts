@@ -16,9 +16,9 @@ const roundGap = 250;
 
 /** Bounds the releases that a client repeats at a time. The slots of further ones expire. */
 const maxRepeated = 1000;
-/** Places leave half of that to slots, because an outage ends all waits at once, and few of them hide a slot. */
+/** Places and unanswered takes leave half of that to slots, because an outage brings many at once, and few of them hide a slot. */
 const maxForPlace = maxRepeated / 2;
-/** The milliseconds for which the release of a place is repeated. An answer with a place does not tell the bucket's `hold`. */
+/** The milliseconds for which the release of a place or an unanswered take is repeated. No answer has told the bucket's `hold`. */
 const placeHold = 300_000;
 
 /** A release that waits for its next try, with times by `performance.now()`. */
@@ -74,10 +74,25 @@ export class Releases {
     await first.catch(() => {});
   }
 
-  /** Begins the repetitions if the first try may be lost, unless `most` releases have some. */
+  /** Releases the takes of a call that got no answer. Their holds are unknown, so the call's ID and their indexes name them. */
+  addUnanswered(path: string, bodies: readonly string[], id: string): void {
+    for (const [index, body] of bodies.entries()) {
+      const request = JSON.parse(body);
+      if (!request || (request.action || "take") !== "take" || request.place) continue; // a waiter releases its place itself
+      const release = { ...request, action: "release", hold: `${id}/${index}`, mode: undefined, can_wait: undefined };
+      this.#add(path, release, placeHold, maxForPlace);
+    }
+  }
+
+  /** Begins the repetitions if the first try may be lost. */
   async #follow(first: Promise<Answer>, path: string, request: object, ms: number, most: number): Promise<void> {
+    if (await mayBeLost(first)) this.#add(path, request, ms, most);
+  }
+
+  /** Repeats a release for `ms` milliseconds, unless `most` releases have repetitions. */
+  #add(path: string, request: object, ms: number, most: number): void {
     if (isolated) return; // Cloudflare Workers end a request's timers with its response
-    if (!(await mayBeLost(first)) || this.#repetitions.size >= most || ms <= firstPause) return;
+    if (this.#repetitions.size >= most || ms <= firstPause) return;
     const now = performance.now();
     this.#repetitions.add({ path, request, expiresAt: now + ms, pause: firstPause, dueAt: now + firstPause });
     this.#schedule();
