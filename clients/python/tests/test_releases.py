@@ -12,7 +12,7 @@ import pytest
 from harness import ALLOWED, PATIENCE, eventually, response
 from test_slot_queue import LOST, PLACED, clock  # noqa: F401 - clock is a fixture
 
-from weir_client import AsyncClient, Client, Decision, RequestError
+from weir_client import AsyncClient, Client, Decision, RefusedError, RequestError
 from weir_client._calls import _releases
 
 REQUEST = {"route": "POST /exports", "caller": {"account": "ann"}}
@@ -192,3 +192,98 @@ print("weir-release" in [thread.name for thread in threading.enumerate()])
 """
     ended = subprocess.run([sys.executable, "-Werror", "-c", program], capture_output=True, text=True, timeout=PATIENCE)
     assert (ended.returncode, ended.stdout, ended.stderr) == (0, "True\n", "")
+
+
+@pytest.fixture
+def unanswered(connect, fake, background):
+    """Creates a client that has seen the answer `first`. No further take is answered."""
+
+    def create(first=TAKEN, **options):
+        weir = connect(fake.url, when_away="closed", **options)
+        background.take = lambda _: first
+        weir.decide(REQUEST)
+        background.take, background.answer = lambda _: LOST, lambda: ALLOWED
+        return weir
+
+    return create
+
+
+def release_of(take, fake, index):
+    """Returns the release of a take in the second call."""
+    return {**take, "action": "release", "hold": f"{fake.headers[1]['Weir-Call']}/{index}"}
+
+
+@pytest.mark.parametrize("first", [TAKEN, PLACED])
+def test_take_without_an_answer_is_released_by_its_call(unanswered, fake, background, first):
+    unanswered(first).decide({**REQUEST, "mode": "all", "can_wait": True})
+    assert background.run() == [1]
+    assert fake.calls[-1] == [release_of(REQUEST, fake, 0)]
+
+
+def test_decide_all_releases_neither_peeks_nor_asks_with_a_place(unanswered, fake, background):
+    unanswered().decide_all([{**REQUEST, "action": "peek"}, {**REQUEST, "place": "p"}, REQUEST])
+    assert background.run() == [1]
+    assert fake.calls[-1] == [release_of(REQUEST, fake, 2)]
+
+
+def test_each_take_of_a_shared_call_is_released_by_its_index_also_in_a_later_loop(fake, background):
+    async def decide(*requests):
+        await asyncio.gather(*map(weir.decide, requests))
+        weir._sender()._queue.nodes.close()
+
+    weir, other = AsyncClient(fake.url, when_away="closed", timeout=PATIENCE), {"route": "GET /"}
+    asyncio.run(decide(REQUEST))
+    background.take, background.answer = lambda _: LOST, lambda: ALLOWED
+    asyncio.run(decide(REQUEST, other))
+    assert background.run() == [1, 1]
+    releases = [request for call in fake.calls[3:] for request in call]
+    releases.sort(key=lambda release: release["hold"])
+    assert releases == [release_of(REQUEST, fake, 0), release_of(other, fake, 1)]
+
+
+def test_check_without_an_answer_is_released(unanswered, fake, background):
+    unanswered().check(CHECKS)
+    assert background.run() == [1]
+    assert fake.calls[-1] == [release_of({"checks": CHECKS}, fake, 0)]
+
+
+def test_first_ask_of_a_waiter_is_released_in_a_call_that_cannot_queue(unanswered, fake, background):
+    with pytest.raises(RefusedError):
+        work(unanswered())
+    assert background.run() == [1]
+    assert fake.can_queue == [False, True, True, False]
+
+
+def test_take_is_not_released_if_no_node_can_have_processed_it(unanswered, background):
+    weir = unanswered()
+    background.take = lambda _: {"error": {"status": 503, "detail": "this node is not ready to decide"}}
+    weir.decide(REQUEST)
+    assert background.run() == []
+
+
+def test_take_is_not_released_before_the_client_has_seen_a_hold(unanswered, background):
+    unanswered(ALLOWED).decide(REQUEST)
+    assert background.run() == []
+
+
+def test_release_by_call_is_repeated_until_a_400_ends_it_silently(unanswered, background, caplog):
+    reports = []
+    weir = unanswered(on_away=reports.append)
+    background.answer = lambda: LOST if background.now < 3 else INVALID
+    weir.decide(REQUEST)
+    assert background.run() == [1, 1, 3]  # a call tries the only address twice
+    assert (len(reports), caplog.messages) == (1, [])
+
+
+def test_takes_without_an_answer_get_half_of_the_repetitions(unanswered, background):
+    unanswered().decide_all([REQUEST] * 501)
+    assert background.run() == [1] * 500
+
+
+def test_take_is_released_if_its_retry_is_rejected(unanswered, fake, background):
+    weir, reply = unanswered(), fake.reply
+    rejection = response({"status": 429, "detail": "too many calls"}, 429, "application/problem+json")
+    fake.reply = lambda requests: rejection if len(fake.calls) == 3 else reply(requests)
+    with pytest.raises(RequestError):
+        weir.decide(REQUEST)
+    assert background.run() == [1]

@@ -22,7 +22,7 @@ FIRST_PAUSE = 1.0  # seconds before the first repetition; each further pause is 
 LONGEST_PAUSE = 4.0
 ROUND_GAP = 0.25  # the fewest seconds between two rounds, so that releases share calls
 MAX_REPEATED = 1000  # releases at a time; the slots of further ones expire
-# Places leave half of that to slots, because an outage ends all waits at once, and few of them hide a slot.
+# Places and unanswered takes leave half of that to slots, because an outage brings many, and few of them hide a slot.
 MAX_FOR_PLACE = MAX_REPEATED // 2
 
 

@@ -2,7 +2,7 @@
 
 import asyncio
 import threading
-from collections.abc import Callable, Coroutine, Sequence
+from collections.abc import Coroutine, Sequence
 from typing import Any
 
 import orjson
@@ -15,10 +15,9 @@ from ._background import Tests
 from ._health import ClusterHealth
 from ._nodes import LogError, Node, Nodes, Steps
 from ._queue import Job, Queue, Release
+from ._unanswered import Repeat, Unanswered
 from ._waiting import AsyncWaits, Waits, release_of
 from ._wire import DECIDE, QUEUE, place_of
-
-Repeat = Callable[[Release], None]  # takes a release whose first try may be lost
 
 
 class Sender:
@@ -28,12 +27,19 @@ class Sender:
     """
 
     def __init__(
-        self, addresses: Sequence[Address], health: ClusterHealth, timeout: float, log_error: LogError, repeat: Repeat
+        self,
+        addresses: Sequence[Address],
+        health: ClusterHealth,
+        timeout: float,
+        log_error: LogError,
+        repeat: Repeat,
+        unanswered: Unanswered,
     ) -> None:
         nodes = [Node(address.url, Pool(address), i, health.nodes[i]) for i, address in enumerate(addresses)]
         self._queue = Queue(Nodes(nodes, health, timeout, log_error))
         self._tests = Tests(addresses, health, timeout)
         self._repeat = repeat
+        self._unanswered = unanswered
         self.waits = Waits()
         # It guards the queue and its nodes. With a plain Lock, gevent would switch greenlets inside wait and
         # notify_all while the lock is held, and could then interrupt others while they wait for it.
@@ -101,6 +107,7 @@ class Sender:
                 with self._lock:
                     self._end(batch, steps)
             raise
+        self._unanswered.note(batch)
 
     def _hand_over(self, batch: Sequence[Job], steps: Steps[Pool, None], exchange: Exchange) -> bool:
         """Start a thread that ends with the call, within its timeout. Sending the call again could count it twice."""
@@ -138,12 +145,19 @@ class AsyncSender:
     """Serves one event loop. Each call is a task, so a cancelled caller does not affect the others."""
 
     def __init__(
-        self, addresses: Sequence[Address], health: ClusterHealth, timeout: float, log_error: LogError, repeat: Repeat
+        self,
+        addresses: Sequence[Address],
+        health: ClusterHealth,
+        timeout: float,
+        log_error: LogError,
+        repeat: Repeat,
+        unanswered: Unanswered,
     ) -> None:
         nodes = [Node(each.url, AsyncPool(each, self.spawn), i, health.nodes[i]) for i, each in enumerate(addresses)]
         self._queue = Queue(Nodes(nodes, health, timeout, log_error))
         self._tests = Tests(addresses, health, timeout)
         self._repeat = repeat
+        self._unanswered = unanswered
         self.waits = AsyncWaits()
         self._loop = asyncio.get_running_loop()
         self._futures: dict[Job, asyncio.Future[None]] = {}
@@ -204,6 +218,7 @@ class AsyncSender:
                 else:
                     step = steps.send(response)
         except StopIteration:
+            self._unanswered.note(batch)
             self._tests.start()
         finally:
             steps.close()
