@@ -49,7 +49,7 @@ func (f Feature) Connect(through Interface, address string, number int) (load.Ca
 	c := &caller{feature: f, through: through, number: uint64(number), keys: make([]uint64, through.Batch())}
 	switch through {
 	case Single, Batches:
-		c.api = load.Target{Address: address, Headers: "Weir-Can-Queue: true\r\n"}.Connect()
+		c.api = load.Target{Address: address, Headers: "Weir-Can-Queue: true\r\n" + f.headers}.Connect()
 		c.places = make(map[uint64]place)
 	case ForwardAuth, Proxy:
 		c.gateway = &fasthttp.HostClient{

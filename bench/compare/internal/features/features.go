@@ -28,10 +28,11 @@ const EnvoyConfig = "envoy"
 const TeamPolicy = "team.yaml"
 
 const (
-	usualPolicy     = "usual.yaml"
-	gatewayPolicy   = "gateways.yaml"
-	waitingPolicy   = "waiting.yaml"
-	namespacePolicy = "namespaces"
+	usualPolicy       = "usual.yaml"
+	gatewayPolicy     = "gateways.yaml"
+	gatewaySlotPolicy = "gateway-slots.yaml"
+	waitingPolicy     = "waiting.yaml"
+	namespacePolicy   = "namespaces"
 )
 
 // Interface is a way to ask weir.
@@ -78,6 +79,8 @@ type Feature struct {
 
 	// visits is how often a caller uses a key before it takes a new one. With 0, it goes through its keys again and again.
 	visits uint64
+	// headers has further header lines for the calls of the API, each with CR LF.
+	headers string
 	// prepare creates the state that all callers need. It may be nil.
 	prepare func(*caller) error
 	// play runs the script for the caller's current keys.
@@ -118,14 +121,14 @@ func Matching(pattern *regexp.Regexp) []Group {
 func Groups() []Group {
 	return []Group{
 		{Batches, 1, []Feature{
-			plain, smallWindow, period, smallPeriod, fixed, smallFixed, rolling, smallRolling, slot, crowdedSlot, penalty, reported,
+			plain, smallWindow, period, smallPeriod, fixed, smallFixed, rolling, smallRolling, slot, lease, crowdedSlot, penalty, reported,
 			userTeam, teamUser, modeAll, modeAllRefused, fourLimits, refund, login, burstCheck, refused, ordinaryPath, oddPath,
 			namespace, waitForSlot, manyWaiters,
 		}},
-		{Batches, 3, []Feature{plain, rolling, slot, teamUser, modeAll, refund, login}},
+		{Batches, 3, []Feature{plain, rolling, slot, lease, teamUser, modeAll, refund, login}},
 		{Single, 1, []Feature{plain, reported, refused, burstCheck, namespace}},
 		{Single, 3, []Feature{
-			plain, period, fixed, rolling, slot, reported, userTeam, teamUser, modeAll, fourLimits, refund, login, waitForSlot,
+			plain, period, fixed, rolling, slot, lease, reported, userTeam, teamUser, modeAll, fourLimits, refund, login, waitForSlot,
 		}},
 		{ForwardAuth, 1, []Feature{gatewayPlain, gatewayRefused, gatewayOddPath}},
 		{ForwardAuth, 3, []Feature{gatewayPlain, gatewayRefused}},

@@ -13,9 +13,12 @@ import (
 var (
 	gatewayPlain   = passing(plain.Name, "/plain", 1, headers{fasthttp.StatusOK, 1_000_000_000, math.MaxInt64})
 	gatewayOddPath = passing(oddPath.Name, oddOrders, 1, headers{fasthttp.StatusOK, 999_999_999, math.MaxInt64})
-	gatewaySlot    = passing(slot.Name, "/slots", 2, headers{fasthttp.StatusOK, 2, 1})
 	gatewayRefund  = passing(refund.Name, failingPath, 2, headers{fasthttp.StatusInternalServerError, 10, 1})
 )
+
+var gatewaySlot = Feature{Name: slot.Name, Policy: gatewaySlotPolicy, Decisions: 2, play: func(c *caller) error {
+	return c.get("/slots", headers{fasthttp.StatusOK, 2, 1})
+}}
 
 // gatewayRefused spends each key's only unit at the first visit, which is not measured.
 var gatewayRefused = Feature{Name: refused.Name, Policy: gatewayPolicy, Decisions: 1, play: func(c *caller) error {

@@ -18,6 +18,11 @@ var slot = Feature{Name: "a take and release of a slot", Policy: usualPolicy, De
 	return c.takeAndRelease("slots", spentExactly("slots", 1))
 }}
 
+// lease is slot as the Go client takes it. Release 0.23 ignores the header, so that baseline takes an ordinary slot.
+var lease = Feature{
+	Name: "a take and release of a lease", Policy: usualPolicy, Decisions: 2, headers: "Weir-Renews: true\r\n", play: slot.play,
+}
+
 // crowdedSlot has as many counts as a call has requests. All callers share them.
 var crowdedSlot = Feature{
 	Name: fmt.Sprintf("a take and release beside %d occupied slots", occupiedSlots), Policy: usualPolicy, Decisions: 2,

@@ -4,13 +4,11 @@ buckets:
   plain:    {limit: 1000000000, window: 366d}
   orders:   {limit: 999999999, window: 366d}
   refunded: {limit: 10, period: month, refund_on: [5xx]}
-  slots:    {limit: 2, hold: 1h}
   spent:    {limit: 1, window: 366d}
 routes:
   GET /plain: [plain]
   GET /shops/:shop/orders: [orders]
   GET /refunded: [refunded]
-  GET /slots: [slots]
   GET /spent: [spent]
   "*": []
 response: {headers: always}
