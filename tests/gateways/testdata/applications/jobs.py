@@ -1,4 +1,4 @@
-"""An API with the middleware, which fails closed. Each request to /job lasts until the workshop of slots_test.go has answered."""
+"""An API with the middleware, which fails closed. A request lasts until the workshop of slots_test.go has answered."""
 
 import asyncio
 import sys
