@@ -12,6 +12,9 @@ import (
 func emptyTexts(of reflect.Type, value string) (texts []string) {
 	for field := range of.Fields() {
 		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+		if name == "-" { // The field comes from a header.
+			continue
+		}
 		inner := field.Type
 		if inner.Kind() == reflect.Pointer {
 			inner = inner.Elem()

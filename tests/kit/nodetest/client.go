@@ -160,6 +160,8 @@ type Decision struct {
 	ReservedAt string  `json:"reserved_at"`
 	Hold       string  `json:"hold"`
 	HoldFor    float64 `json:"hold_for"`
+
+	EnforcedFor *float64 `json:"enforced_for"`
 	Refundable []any   `json:"refundable"`
 
 	Buckets []struct {

@@ -16,7 +16,7 @@ weir = AsyncClient(nodes, when_away="closed", timeout=int(timeout) / 1000)
 
 def work() -> bytes:
     with urlopen(workshop) as answer:
-        return answer.read()
+        return bytes(answer.read())
 
 
 async def job(scope: Any, receive: Any, send: Any) -> None:
