@@ -160,9 +160,9 @@ type Decision struct {
 	ReservedAt string  `json:"reserved_at"`
 	Hold       string  `json:"hold"`
 	HoldFor    float64 `json:"hold_for"`
+	Refundable []any   `json:"refundable"`
 
 	EnforcedFor *float64 `json:"enforced_for"`
-	Refundable []any   `json:"refundable"`
 
 	Buckets []struct {
 		Bucket     string  `json:"bucket"`
