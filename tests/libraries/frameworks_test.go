@@ -39,7 +39,7 @@ routes:
   GET /orgs/:org/search: [org]
   GET /work: [running]
   "*": []
-response: {headers: {X-Left: "{remaining}"}, refusal: {body: {error: "{bucket}"}}}
+response: {headers: {X-Left: "{two|org|running|sockets|members.remaining}"}, refusal: {body: {error: "{bucket}"}}}
 `
 
 // A framework serves the routes of frameworksPolicy with the handler, and returns its URL. Each has

@@ -39,7 +39,7 @@ routes:
   POST /t.One/Watch: [one]
   POST /t.Pair/Watch: [pair]
   POST /t.Login/Call: [logins]
-response: {headers: {X-Left: "{remaining}"}}
+response: {headers: {X-Left: "{two|one|pair|logins.remaining}"}}
 `
 
 // rpcTest tries one protocol on three nodes.
