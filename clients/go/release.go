@@ -46,6 +46,15 @@ func (c *Client) lostHold(call *call, index int, err error) string {
 	return call.id + "/" + strconv.Itoa(index)
 }
 
+// lostHoldOfTake returns the lostHold of a take for which [Client.do] has returned, and "" for any other action. Once the caller's
+// context has ended, a call may still write to the request, so its lostHold is unknown.
+func (r *queuedRequest) lostHoldOfTake(ctx context.Context) string {
+	if r.kind.action != Take || ctx.Err() != nil {
+		return ""
+	}
+	return r.lostHold
+}
+
 // releaseLost releases the slots of a [Client.lostHold] in the background. s may be nil. Many such takes have no slots, so they leave
 // half of the repetitions to those that have some.
 func (s *slots) releaseLost() {
