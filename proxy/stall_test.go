@@ -63,7 +63,7 @@ func stallApp(w http.ResponseWriter, r *http.Request) {
 	case "hints":
 		w.Header().Set("Link", strings.Repeat("~", 100<<10))
 		w.WriteHeader(http.StatusEarlyHints)
-		panic(http.ErrAbortHandler)
+		w.Header().Del("Link")
 	case "upload":
 		count()
 	case "strict":
