@@ -22,7 +22,7 @@ func startStored(t *testing.T, rules, dir string, clock *testclock.Clock, change
 	return withCustomers{T: t, Cluster: nodetest.Start(t, 1, nodetest.ParsePolicy(t, rules), clock, change...)}
 }
 
-// replicated lets each of two nodes keep all counts. Otherwise a node drops what it has handed over, and may report that as lost.
+// replicated lets each of two nodes keep all counts. Otherwise a node drops the partitions that it hands over, and reports a loss.
 func replicated(c *daemon.Config) { c.Replicas = 1 }
 
 func storedAs(dir, name string) func(*daemon.Config) {

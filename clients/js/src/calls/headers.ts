@@ -14,7 +14,7 @@ export function headersOfCall(canQueue: boolean | undefined): Record<string, str
   return canQueue ? { ...headers, "weir-can-queue": "true" } : headers;
 }
 
-/** Returns the headers of a try after one that a node may have decided. If this try is refused, the node frees the slots of that one. */
+/** Returns the headers of a retry. A node may have decided an earlier try, and frees that try's slots if it refuses the retry. */
 export function headersOfRetry(first: Record<string, string>): Record<string, string> {
   return { ...first, "weir-retry": "true" };
 }

@@ -18,7 +18,7 @@ const roundGap = 250;
 const maxRepeated = 1000;
 /** Places and unanswered takes leave half of that to slots, because an outage brings many at once, and few of them hide a slot. */
 const maxForPlace = maxRepeated / 2;
-/** The milliseconds for which the release of a place or an unanswered take is repeated. No answer has told the bucket's `hold`. */
+/** The milliseconds for which the release of a place or an unanswered take is repeated. Their buckets' `hold` is unknown. */
 const placeHold = 300_000;
 
 /** A release that waits for its next try, with times by `performance.now()`. */
