@@ -38,7 +38,19 @@ func (c *company) askForSlots(node int, fields func(account int) string) []slotA
 // queueInMixedCluster checks that requests wait for a slot, whichever versions the asked node and the holder have. Each node must
 // accept the places of the other version, which differ if a request has two queues.
 func queueInMixedCluster(t *testing.T, old, current version) {
-	const rules = "version: 1\nbuckets: {exports: {limit: 1, hold: 1d, wait: 1d}}\nroutes: {GET /: [exports]}"
+	const buckets = "version: 1\nbuckets: {exports: {limit: 1, hold: 1d, wait: 1d}, jobs: {limit: 9, hold: 1d, wait: 1d}}\n"
+	for _, route := range []string{"[exports]", "[exports, jobs]"} {
+		t.Run(route, func(t *testing.T) { waitInMixedCluster(t, old, current, buckets+"routes: {GET /: "+route+"}") })
+	}
+}
+
+// holdIn returns the hold with which a place begins. The current version appends when the request has joined each further queue.
+func holdIn(place string) string {
+	hold, _, _ := strings.Cut(place, "ffffffff00000000")
+	return hold
+}
+
+func waitInMixedCluster(t *testing.T, old, current version, rules string) {
 	c := newCompany(t)
 	c.policy = tempFile(t, "policy.yaml", rules)
 	c.start(old, 1)
@@ -53,7 +65,13 @@ func queueInMixedCluster(t *testing.T, old, current version) {
 	}
 	atRelease := askAgain(1, 0.5)
 	atCurrent := askAgain(3, 1)
-	c.askForSlots(1, func(account int) string { return fmt.Sprintf(`,"action":"release","hold":%q`, held[account].Hold) })
+	sendToRelease := func(action string, hold func(account int) string) []slotAnswer {
+		return c.askForSlots(1, func(account int) string { return fmt.Sprintf(`,"action":%q,"hold":%q`, action, hold(account)) })
+	}
+	holdOf := func(account int) string { return held[account].Hold }
+	renewed := sendToRelease("renew", holdOf)
+	left := sendToRelease("release", func(account int) string { return firstAsks[1-account%2][account].Place })
+	sendToRelease("release", holdOf)
 	last := askAgain(2, 86400)
 
 	for account := range companyAccounts {
@@ -62,8 +80,11 @@ func queueInMixedCluster(t *testing.T, old, current version) {
 			same(t, "the first ask", first[account], slotAnswer{Place: first[account].Place})
 			same(t, "the first ask has a place", first[account].Place != "", true)
 		}
-		same(t, "the ask at the release", atRelease[account], slotAnswer{Place: placeOf(account)})
-		same(t, "the ask at a current node", atCurrent[account], slotAnswer{Place: placeOf(account)})
-		same(t, "the last try", last[account], slotAnswer{Allowed: true, Hold: placeOf(account)})
+		same(t, "the ask at the release", atRelease[account], slotAnswer{Place: holdIn(placeOf(account))})
+		same(t, "the ask at a current node", atCurrent[account], slotAnswer{Place: atCurrent[account].Place})
+		same(t, "the hold in its place", holdIn(atCurrent[account].Place), holdIn(placeOf(account)))
+		same(t, "the renewal of a lease at the release", renewed[account], slotAnswer{Allowed: true})
+		same(t, "the release of the other place there", left[account], slotAnswer{Allowed: true})
+		same(t, "the last try", last[account], slotAnswer{Allowed: true, Hold: holdIn(placeOf(account))})
 	}
 }
