@@ -18,7 +18,7 @@ func TestServletFilterSurvivesOutages(t *testing.T) {
 	needs(t, "java", "javac", "mvn")
 	t.Parallel()
 	const open = "nodes hung; take 3; "
-	scenarios := []struct{ name, steps, calls string }{
+	scenarios := []scenario{
 		{"three requests wait", "nodes hung hung hung; take 3; take 20", "9 0"},
 		{"other failures hide no timeout", "nodes unready hung dead; take 3; take 20", "9 0"},
 		{"one request asks every five seconds", open + "sleep 4999; take 5; sleep 1; take 5; sleep 5000; together 8", "3 0 1 1"},
@@ -38,7 +38,15 @@ func TestServletFilterSurvivesOutages(t *testing.T) {
 		{"a broken connection may have carried it", "nodes broken well; refund 1", "1"},
 		{"a proxy may have passed it on", "nodes proxy well; refund 1", "1"},
 	}
-	args := slices.Concat(quickJVM, failingNodes(t), []string{"-cp", compileServlet(t, "Outages.java"), "example.Outages"})
+	runScenarios(t, "Outages", scenarios)
+}
+
+// A scenario is an argument of a program in testdata/servlet, with the line that the program must print for it.
+type scenario struct{ name, steps, want string }
+
+// runScenarios runs the program of that class beside nodes that fail in various ways.
+func runScenarios(t *testing.T, class string, scenarios []scenario) {
+	args := slices.Concat(quickJVM, failingNodes(t), []string{"-cp", compileServlet(t, class+".java"), "example."+class})
 	for _, s := range scenarios {
 		args = append(args, s.steps)
 	}
@@ -50,7 +58,7 @@ func TestServletFilterSurvivesOutages(t *testing.T) {
 	}
 	lines := splitLines(string(out))
 	for i, s := range scenarios {
-		same(t, s.name, lines[i], s.calls)
+		same(t, s.name, lines[i], s.want)
 	}
 }
 

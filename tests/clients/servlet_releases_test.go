@@ -1,12 +1,9 @@
 package clients
 
 import (
-	"os/exec"
-	"slices"
 	"testing"
 
 	"weir/tests/kit/effort"
-	"weir/tests/kit/nodetest"
 )
 
 // testdata/servlet/Repetitions.java runs the scenarios. A list has the second of each try, for slots that last 16 seconds.
@@ -14,7 +11,7 @@ func TestServletFilterRepeatsReleases(t *testing.T) {
 	effort.Gate(t)
 	needs(t, "java", "javac", "mvn")
 	t.Parallel()
-	scenarios := []struct{ name, steps, want string }{
+	scenarios := []scenario{
 		{"an answer is final", "well", "[0]"},
 		{"a rejection is final", "broken rejecting", "[0, 1]"},
 		{"each failure is repeated", "dead degraded broken well", "[0, 1, 3, 7]"},
@@ -23,18 +20,5 @@ func TestServletFilterRepeatsReleases(t *testing.T) {
 		{"they end with the filter", "stopped", "2 tries"},
 		{"they keep no JVM alive", "exit", "exits"},
 	}
-	args := slices.Concat(quickJVM, failingNodes(t), []string{"-cp", compileServlet(t, "Repetitions.java"), "example.Repetitions"})
-	for _, s := range scenarios {
-		args = append(args, s.steps)
-	}
-	java := exec.CommandContext(t.Context(), "java", args...)
-	java.Stderr = new(nodetest.Output)
-	out, err := java.Output()
-	if err != nil {
-		t.Fatalf("%v\n%s", err, java.Stderr)
-	}
-	lines := splitLines(string(out))
-	for i, s := range scenarios {
-		same(t, s.name, lines[i], s.want)
-	}
+	runScenarios(t, "Repetitions", scenarios)
 }
