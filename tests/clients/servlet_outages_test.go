@@ -46,7 +46,7 @@ type scenario struct{ name, steps, want string }
 
 // runScenarios runs the program of that class beside nodes that fail in various ways.
 func runScenarios(t *testing.T, class string, scenarios []scenario) {
-	args := slices.Concat(quickJVM, failingNodes(t), []string{"-cp", compileServlet(t, class+".java"), "example."+class})
+	args := slices.Concat(quickJVM, failingNodes(t), []string{"-cp", compileServlet(t, class+".java"), "example." + class})
 	for _, s := range scenarios {
 		args = append(args, s.steps)
 	}
