@@ -111,6 +111,7 @@ type initFlags struct{}
 type checkFlags struct {
 	File string `arg:"" help:"Policy file, folder of policies, or a file or directory for --envoy-config."`
 
+	Buckets    bool `help:"Also list what each bucket counts by, where it counts refused requests, and what a full node does."`
 	RoundTrips bool `help:"Also list the round trips that each route waits for, and how to save one."`
 
 	openapi.Flags

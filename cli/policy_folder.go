@@ -41,6 +41,9 @@ func (f *checkFlags) checkFolder(stdout, stderr io.Writer) (status int, err erro
 		routes += len(ns.AllRoutes())
 	}
 	fmt.Fprintf(stdout, "%s: good: namespaces %d, buckets %d, routes %d, hash %s\n", f.File, files, len(p.Buckets), routes, p.Hash())
+	if f.Buckets {
+		return console.ExitOK, writeBuckets(stdout, p)
+	}
 	return console.ExitOK, nil
 }
 

@@ -69,35 +69,6 @@ func TestCheckSaysWhenLongPeriodsBegin(t *testing.T) {
 	})
 }
 
-func TestCheckNotesABucketThatTheRefusalsOfAnotherUseUp(t *testing.T) {
-	const rules = `version: 1
-buckets:
-  minute: {limit: 60, window: 1m}
-  second: {limit: 5, window: 1s}
-routes: {GET /a: [minute, second], GET /b: [minute, second]}
-`
-	const note = `p.yaml: note: requests that "second" refuses still spend "minute", as on "GET /a"; ` +
-		`list "second" first, or write mode: all` + "\n"
-	for _, tt := range []struct{ old, new, want string }{
-		{"", "", note},
-		{"window: 1m", "period: hour", note},
-		{"window: 1m", "period: day", ""},
-		{"window: 1s", "hold: 10s", note},
-		{"[minute, second]", "[second, minute]", ""},
-		{"version: 1", "version: 1\nmode: all", ""},
-		{"1m}", "1m, block_for: 1h}", ""},
-		{"1m}", "1m, key: [ip]}", ""},
-		{"1m}", "1m, burst: 5}", ""},
-		{"1s}", "1s, enforce: false}", ""},
-		{"window: 1m", "hold: 1m", ""},
-		{"[minute,", "[{minute: 0},", ""},
-	} {
-		var out strings.Builder
-		noteOrder(&out, "p.yaml", &nodetest.ParsePolicy(t, strings.ReplaceAll(rules, tt.old, tt.new)).Namespace)
-		same(t, tt.new, out.String(), tt.want)
-	}
-}
-
 func TestCheckNotesKeysThatCountSmallerNetworksThanItSeems(t *testing.T) {
 	const wider, narrower = "client_ip: {ipv6_prefix: 56}\n", "client_ip: {ipv6_prefix: 128}\n"
 	bucket := func(key string) string {

@@ -43,3 +43,19 @@ func openQueue(buckets []*policy.Bucket) (open *policy.Bucket) {
 	}
 	return open
 }
+
+// spendingBuckets returns the enforced buckets in which a route's requests spend units.
+func spendingBuckets(route *policy.Route) (buckets []*policy.Bucket) {
+	for _, listed := range route.Buckets {
+		cost, hasCost := route.CostIn(listed.Bucket)
+		isFree := hasCost && cost == 0
+		if !isFree && !listed.Bucket.Shadow {
+			buckets = append(buckets, listed.Bucket)
+		}
+	}
+	return buckets
+}
+
+func hasSameKey(a, b *policy.Bucket) bool {
+	return slices.Equal(a.Parts(), b.Parts()) && slices.Equal(a.KeyParams, b.KeyParams) && slices.Equal(a.Placeholders, b.Placeholders)
+}

@@ -26,6 +26,11 @@ buckets:
   rolling:   {limit: 5, rolling: 15m, key: [params.id], exempt_from_global: true, refund_on: [handler]}
   block:     {limit: 5, window: 15m, key: [params.id], exempt_from_global: true, refund_on: [handler], block_for: 1d}
   daily:     {limit: 5, window: 1d, key: [params.id], exempt_from_global: true, refund_on: [handler]}
+  day:       {limit: 5, fixed: 1d, key: [params.id], exempt_from_global: true, refund_on: [handler]}
+  month:     {limit: 5, period: month, key: [params.id], exempt_from_global: true, refund_on: [handler]}
+  hour:      {limit: 5, period: hour, key: [params.id], exempt_from_global: true, refund_on: [5xx]}
+  quota:     {limit: 5, period: day, key: [params.id], exempt_from_global: true, refund_on: [5xx]}
+  reported:  {limit: 5, period: hour, key: [params.id], exempt_from_global: true, report: true}
   shadow:    {limit: 2, window: 15m, key: [params.id], exempt_from_global: true, refund_on: [handler], enforce: false}
   monthly:   {limit: 20, window: 30d, key: [params.id], exempt_from_global: true, refund_on: [4xx, 5xx]}
   plans:     {limit: 5, window: 2h, key: [params.id], exempt_from_global: true, refund_on: [4xx], flags: {PRO: {limit: 5, window: 1d}}}
@@ -109,7 +114,8 @@ func (n *fullNodes) request(fields string, isRefunded bool) (passed bool) {
 // loginFields returns the fields of a visitor's requests, for each way in which a login can be limited to 5.
 func loginFields(id string) []string {
 	var all []string
-	for _, buckets := range []string{`"window"`, `"meter"`, `"burst"`, `"fixed"`, `"rolling"`, `"block"`, `"daily"`} {
+	for _, buckets := range []string{`"window"`, `"meter"`, `"burst"`, `"fixed"`, `"rolling"`, `"block"`, `"daily"`,
+		`"day"`, `"month"`, `"hour"`} {
 		all = append(all, fmt.Sprintf(`"buckets":[%s],"cost":1,"params":{"id":%q}`, buckets, id))
 	}
 	return append(all,
@@ -166,6 +172,8 @@ func TestApproximatedTakeIsListedAsRefundableAndTaken(t *testing.T) {
 	onFullNodes(t, "estimate", func(t *testing.T, n *fullNodes) {
 		same(t, "an estimate", describe(n.take("window", "new", "")), "allowed degraded, taken: true, window within 15m0s")
 		same(t, "a bill", describe(n.take("monthly", "new", "")), "allowed degraded, taken: false")
+		same(t, "a day with a status", describe(n.take("quota", "new", "")), "allowed degraded, taken: false")
+		same(t, "a reported hour", describe(n.take("reported", "new", "")), "allowed degraded, taken: false")
 		same(t, "a short plan", describe(n.take("plans", "new", "")), "allowed degraded, taken: true, plans within 2h0m0s")
 		same(t, "a long plan", describe(n.take("plans", "pro", ","+limitertest.AsPro)), "allowed degraded, taken: false")
 		n.take("shadow", "new", "")

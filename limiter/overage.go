@@ -15,8 +15,8 @@ import (
 
 // A reported bucket never refuses an unlimited plan, even after a failure, unless an override sets a limit or a block.
 // It sends such a plan neither headers nor notices. In shadow mode, a request that another bucket refuses adds nothing
-// beyond the limit. Within the limit, and under an unlimited plan, it counts if it has reached this bucket first; mode
-// all prevents that.
+// beyond the limit. Within the limit, it counts only if the policy does not spare this bucket, and the request has reached
+// it first.
 
 // countsOverage reports whether a bucket counts served requests beyond its limit.
 func countsOverage(b *policy.Bucket) bool { return b.Shadow && (b.Report || b.Notify != nil) }

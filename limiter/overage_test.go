@@ -67,7 +67,7 @@ func TestShadowQuotaCountsWhatWasServed(t *testing.T) {
 }
 
 func TestShadowQuotaHasNoOverageOfRefusedRequests(t *testing.T) {
-	for mode, want := range map[string]string{"": "[4 8 8 8] 8/10", "mode: all": "[4 4 4 4] 4/10"} {
+	for mode, want := range map[string]string{"mode: in_order": "[4 8 8 8] 8/10", "mode: all": "[4 4 4 4] 4/10"} {
 		withQuota(t, mode, "limit: 10, report: true, enforce: false", func(t *testing.T, s *limitertest.Nodes) {
 			var counts []int64
 			for _, d := range batch(s, "GET /gated", nil, 4, 4, 4, 4) {

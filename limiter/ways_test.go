@@ -23,6 +23,7 @@ var update = flag.Bool("update", false, "rewrite the files in testdata")
 
 const twoBuckets = `
 version: 1
+mode: in_order
 buckets:
   first: {limit: 2, window: 1h}
   second: {limit: 2, window: 1h, keyed_by: email}

@@ -26,12 +26,13 @@
 //	script.go, scripts.go        the endings of scripts, and their routes in a path such as /login.php/x
 //	route_set.go                 whether a path may match some routes, without the rest of the policy
 //	plan_route.go, plan_keys.go  the checks of the matching routes, and the key of each
-//	mode.go                      the buckets in which a refused request spends nothing, if the policy sets no mode
+//	mode.go                      the order of the buckets, and those in which a refused request spends nothing
 //	identity.go, email.go        one spelling for each caller and address
 //	keys.go                      the hashes of keys
 //	shadow.go, warning.go        buckets that skip a request, or count it unexpectedly
 //	preflight.go                 the buckets that a CORS preflight skips
 //	lack.go                      why a request is invalid if it lacks a value for a key
+//	path_key.go                  the buckets whose count a stranger can choose by the path
 //	reset.go                     the buckets that a reset must not erase
 //
 // Features of buckets:

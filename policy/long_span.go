@@ -5,7 +5,11 @@ import (
 	"time"
 )
 
+// isLong is the package's one meaning of "long": a day or more.
 func isLong(span time.Duration) bool { return span >= 24*time.Hour }
+
+// IsLongQuota reports whether the bucket has a period, or a fixed or rolling span, of a day or more.
+func (b *Bucket) IsLongQuota() bool { return b.kind().Counts && isLong(b.Window()) }
 
 // LongLimit returns the name of a bucket or rule that remembers a request for a day or more, so that a stop without a snapshot
 // would lift it. The name is empty if there is none. The buckets and rules of the built-in policy are left out, so that a node
@@ -29,7 +33,7 @@ func (p *Policy) LongLimit() string {
 func (p *Policy) longLimitOfFiles() string {
 	// Before [New] has run, only p.Global has the global bucket.
 	for _, b := range slices.Concat(p.Buckets, p.Globals(), []*Bucket{p.Global}) {
-		if b != nil && b.hasLongSpan() {
+		if b != nil && b.HasLongSpan() {
 			return b.Name
 		}
 	}
@@ -45,15 +49,17 @@ func (p *Policy) longLimitOfFiles() string {
 	return ""
 }
 
-// hasLongSpan reports whether the bucket's window, a plan's window or a penalty lasts a day or more. The hold of a concurrency
+// HasLongSpan reports whether the bucket's window, a plan's window or a penalty lasts a day or more. The hold of a concurrency
 // limit does not count, because it only bounds the duration of a request.
-func (b *Bucket) hasLongSpan() bool {
-	if slices.ContainsFunc(b.BlockFor, isLong) {
-		return true
+func (b *Bucket) HasLongSpan() bool {
+	return slices.ContainsFunc(b.BlockFor, isLong) || !b.kind().Tickets && isLong(b.longestSpan())
+}
+
+// longestSpan returns the longest time for which the bucket or one of its plans remembers a request.
+func (b *Bucket) longestSpan() time.Duration {
+	span := max(b.Window(), b.Pace.Window)
+	for _, plan := range b.Flags {
+		span = max(span, plan.Rule.Window(), plan.Pace.Window)
 	}
-	if b.kind().Tickets {
-		return false
-	}
-	hasLongWindow := func(f FlagLimit) bool { return isLong(max(f.Rule.Window(), f.Pace.Window)) }
-	return isLong(max(b.Window(), b.Pace.Window)) || slices.ContainsFunc(b.Flags, hasLongWindow)
+	return span
 }

@@ -87,10 +87,14 @@ func (ns *Namespace) planPath(plan *Plan, keys Keys, req *Request) error {
 		}
 		plan.dropRepeated(known)
 	}
-	if len(plan.matches) > 1 && len(plan.Checks) > 1+MaxRouteBuckets {
+	if len(plan.matches) == 1 {
+		return nil
+	}
+	if len(plan.Checks) > 1+MaxRouteBuckets {
 		plan.Reset()
 		return errAmbiguous
 	}
+	plan.orderAsOneRoute(req.CanWait)
 	return nil
 }
 

@@ -1,17 +1,12 @@
 package policy
 
-import "slices"
-
 // isPreflight reports whether the request is a CORS preflight. A request with an account never is, because browsers send no
 // credentials with a preflight.
 func (r *Request) isPreflight() bool { return r.Preflight && r.Caller.Account == "" }
 
 // skippedByPreflight returns the buckets in which a preflight does not count. A browser sends none of the page's headers with a
-// preflight, so the preflight skips each bucket whose key needs such a value.
-//
-// A preflight that skips an enforced bucket also skips the reported buckets, because the customer should not pay for it. A
-// preflight that lacks no value counts in them like any request. Otherwise a customer could use a handler that ignores the method
-// without paying.
+// preflight, so the preflight skips each bucket whose key needs such a value. It also skips the reported buckets, because the
+// customer should not pay for it.
 func (p *planner) skippedByPreflight(buckets []*Bucket, caller []byte) (skipped []*Bucket) {
 	if !p.req.isPreflight() {
 		return nil
@@ -20,15 +15,8 @@ func (p *planner) skippedByPreflight(buckets []*Bucket, caller []byte) (skipped 
 		_, missing := p.identify(b, caller)
 		// A missing address is the proxy's fault, and must stay an error.
 		lacksAddress := missing == "caller" || missing == "caller.ip"
-		if missing != "" && !lacksAddress && !b.optional {
-			skipped = append(skipped, b)
-		}
-	}
-	if !slices.ContainsFunc(skipped, func(b *Bucket) bool { return !b.Shadow }) {
-		return skipped
-	}
-	for _, b := range buckets {
-		if b.Report {
+		lacksValue := missing != "" && !lacksAddress && !b.optional
+		if lacksValue || b.Report {
 			skipped = append(skipped, b)
 		}
 	}

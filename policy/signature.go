@@ -62,7 +62,7 @@ func (p *Policy) bucketSignatures() (signatures []signature) {
 func (s signature) length() time.Duration { return time.Duration(s.Length+s.Span) * time.Second }
 
 // isLongQuota reports whether the signature has a period or span of a day or more, like [Bucket.IsLongQuota].
-func (s signature) isLongQuota() bool { return s.length() >= time.Duration(Day) }
+func (s signature) isLongQuota() bool { return isLong(s.length()) }
 
 // describe returns a quota's signature in the words of the policy file, such as "monthly" (period: month, key: [params.org]).
 func (s signature) describe() string {

@@ -135,12 +135,13 @@ func (p *Proxy) describe(r *http.Request, to *weir.Request) (limited bool) {
 	return true
 }
 
-// looksLikePreflight reports whether a browser could have sent the request as a CORS preflight. It sends neither a body nor
-// a key, with which a handler that ignores the method would do its work.
+// looksLikePreflight reports whether a browser could have sent the request as a CORS preflight. It sends no body, key or
+// credentials, with which a handler that ignores the method would do its work.
 func (v *visit) looksLikePreflight() bool {
 	r := v.request
 	asksForAccess := r.Header.Get("Origin") != "" && r.Header.Get("Access-Control-Request-Method") != ""
-	return r.Method == http.MethodOptions && asksForAccess && r.ContentLength == 0 && v.keyHash == ""
+	hasCredentials := v.keyHash != "" || r.Header["Authorization"] != nil || r.Header["Cookie"] != nil
+	return r.Method == http.MethodOptions && asksForAccess && r.ContentLength == 0 && !hasCredentials
 }
 
 // plansOf returns the plans in the headers of flags and scopes.

@@ -35,7 +35,7 @@ func TestOtherRequestsWithOPTIONSNeedTheirParams(t *testing.T) {
 	same(t, "without Origin", s.status("OPTIONS /", preflight[1]), 400)
 	same(t, "without a method to ask for", s.status("OPTIONS /", preflight[0]), 400)
 	same(t, "another method", s.status("POST /", preflight...), 400)
-	for _, header := range []string{"Content-Length: 4", "Transfer-Encoding: chunked", "X-User: ann", "X-Key: KEY"} {
+	for _, header := range []string{"Content-Length: 4", "Transfer-Encoding: chunked", "X-User: ann", "X-Key: KEY", "Cookie: a=b", "Authorization: x"} {
 		same(t, header, s.preflights(1, header), "[400]")
 	}
 }
@@ -49,4 +49,19 @@ func TestPreflightReleasesItsSlotAndGetsItsRefund(t *testing.T) {
 		same(t, fmt.Sprint("preflight ", i), s.preflights(1), "[200]")
 		s.awaitRequests(0)
 	}
+}
+
+func TestPreflightSpendsNoReportedQuota(t *testing.T) {
+	t.Parallel()
+	const policy = `{version: 1, routes: {"ANY /orgs/:org/*": [monthly], "ANY /signup": [daily]}, buckets: {
+  monthly: {limit: 5, period: month, key: [params.org], report: true}, daily: {limit: 2, fixed: 1d, key: [ip64]}}}`
+	s := startSite(t, policy, serve(t, ok))
+	var statuses []int
+	for range 6 {
+		statuses = append(statuses, s.status("OPTIONS /orgs/acme/a", preflight...), s.status("PUT /orgs/acme/a"))
+	}
+	same(t, "a browser's calls", fmt.Sprint(statuses), "[200 200 200 200 200 200 200 200 200 200 200 429]")
+	same(t, "a customer who imitates a preflight", s.status("OPTIONS /orgs/acme/a", append(preflight[:2:2], "Authorization: x")...), 429)
+	signUp := func() int { return s.status("OPTIONS /signup", preflight...) }
+	same(t, "a daily limit without report", fmt.Sprint(signUp(), signUp(), signUp()), "200 200 429")
 }

@@ -50,7 +50,7 @@ type Config struct {
 // Open starts a node that answers over HTTP, and in Envoy's protocol if it has an address for that.
 func Open(ctx context.Context, c Config) (*node.Node, error) {
 	if c.Policy != nil { // Fail early, because the node itself validates the policy only after it has joined.
-		if err := c.validateStorage(c.Policy); err != nil {
+		if err := c.CheckSuits(c.Policy); err != nil {
 			return nil, &node.ConfigError{Field: "policy", Err: err}
 		}
 	}

@@ -3,6 +3,7 @@
 
 version: 1
 
+mode: in_order # as published: a refused request stays counted in the buckets before the refusing one
 global: {limit: 50, window: 1s, flags: {HIGH_GLOBAL_RATE_LIMIT: 1200}, effect: revoke_session}
 bypass_flag: RATE_LIMIT_BYPASS
 

@@ -244,10 +244,8 @@ func appendNew(requests []model.Request, r model.Request) []model.Request {
 // overlap reports whether a node works on the requests of a list at the same time. In mode all it admits the same
 // ones, but their results may show the counts at another moment.
 func (s *schedule) overlap(requests []model.Request) bool {
-	refunds := s.has(func(b model.Bucket) bool { return b.RefundOn != nil })
 	takesAll := func(r model.Request) bool {
-		choosesOrder := refunds && len(r.Buckets) > 1
-		return s.policy.Files[r.Namespace].TakesAll(s.policy.BucketsOf(r)) || r.Mode == "all" || r.CanWait || choosesOrder
+		return s.policy.Files[r.Namespace].TakesAll(s.policy.BucketsOf(r)) || r.Mode == "all" || r.CanWait
 	}
 	return len(requests) > 1 && len(s.policy.Buckets) > 1 && slices.ContainsFunc(requests, takesAll)
 }

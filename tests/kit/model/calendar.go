@@ -127,7 +127,6 @@ func (c Calendar) length() time.Duration {
 
 // usualLength returns the length of a period without a change of clocks, and for a month that of the longest.
 func (c Calendar) usualLength() time.Duration {
-	const day = 24 * time.Hour
 	return map[string]time.Duration{"day": day, "week": 7 * day, "month": 31 * day}[c.Period] + c.length()
 }
 

@@ -1,7 +1,6 @@
 package model
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -105,18 +104,7 @@ func (p *Policy) routeOf(r *Request) Route {
 
 // bucketsOfRequest returns the buckets of a request, in the order in which it counts.
 func (p *Policy) bucketsOfRequest(r *Request) []*Bucket {
-	buckets := p.withSparedLast(p.bucketsOf(p.routeOf(r).Buckets))
-	if r.CanWait { // those with wait count last
-		slices.SortStableFunc(buckets, func(a, b *Bucket) int { return cmp.Compare(rank(a), rank(b)) })
-	}
-	return buckets
-}
-
-func rank(b *Bucket) int {
-	if b.hasLine() {
-		return 1
-	}
-	return 0
+	return p.inCountingOrder(p.bucketsOf(p.routeOf(r).Buckets), r.CanWait)
 }
 
 // costIn returns the units of a request in a bucket, and whether its action concerns that bucket.

@@ -3,7 +3,7 @@ package model
 import "slices"
 
 // skippedByPreflight returns the buckets that a CORS preflight skips: those for whose keys it lacks a value other than the
-// address. If one of them is enforced, it also skips the reported ones.
+// address. It also skips the reported ones.
 func skippedByPreflight(buckets []*Bucket, r *Request) []*Bucket {
 	if !r.Preflight || r.Caller.Account != "" {
 		return nil
@@ -12,8 +12,7 @@ func skippedByPreflight(buckets []*Bucket, r *Request) []*Bucket {
 		_, missing := keyOf(b, r)
 		return !b.Optional && !slices.Contains([]string{"", "caller", "anonymous", "caller.ip"}, missing)
 	}
-	passesEnforced := slices.ContainsFunc(buckets, func(b *Bucket) bool { return isLacking(b) && !b.Shadow })
-	counts := func(b *Bucket) bool { return !isLacking(b) && !(b.Report && passesEnforced) }
+	counts := func(b *Bucket) bool { return !isLacking(b) && !b.Report }
 	return slices.DeleteFunc(slices.Clone(buckets), counts)
 }
 

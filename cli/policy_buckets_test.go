@@ -1,0 +1,74 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"testing"
+)
+
+// checkBuckets runs weir policy check --buckets on one of the files, or on their folder. It separates the columns by bars.
+func checkBuckets(t *testing.T, name string, files map[string]string) string {
+	t.Helper()
+	status, stdout, stderr := command("policy", "check", "--buckets", filepath.Join(folderWith(t, files), name))
+	if status != 0 {
+		t.Fatal(stderr)
+	}
+	rows := regexp.MustCompile(`(?s)^.*COUNT ON\n`).ReplaceAllString(stdout, "\n")
+	return regexp.MustCompile(`  +`).ReplaceAllString(rows, " | ")
+}
+
+func folderWith(t *testing.T, files map[string]string) string {
+	t.Helper()
+	dir := t.TempDir()
+	for name, text := range files {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte("version: 1\n"+text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return dir
+}
+
+func TestCheckSaysHowEachBucketIsTreated(t *testing.T) {
+	const rules = `global: {limit: 50, window: 1s}
+buckets:
+  minute:  {limit: 60, window: 1m, key: [account]}
+  hourly:  {limit: 100, window: 1h, key: [ip64]}
+  abuse:   {limit: 100, window: 1h, key: [anonymous], block_for: 1d}
+  monthly: {limit: 5000, period: month, key: [params.org, route], report: true}
+  plans:   {limit: 5, window: 1h, key: [], refund_on: 5xx, flags: {PRO: {limit: 900, window: 1d}}}
+  "jobs::org": {limit: 2, hold: 1d, key: [ip]}
+routes:
+  GET /a/:org: [minute, monthly]
+  GET /b/:org: [minute, hourly, plans]
+  GET /c/:org: ["jobs::org", hourly, abuse, monthly]
+  GET /d/:org: [minute, "hourly?slow", monthly]
+  GET /e/:org: [{minute: 0}, monthly]
+`
+	same(t, "rows", checkBuckets(t, "limits.yaml", map[string]string{"limits.yaml": rules}), `
+global | account and credential, or address | optional | are approximated | "GET /a/:org", "GET /c/:org", "GET /d/:org" and 1 more
+minute | account | optional | are approximated | "GET /a/:org" and "GET /d/:org"
+hourly | ip64 | optional | are approximated | no route
+abuse | anonymous | needed | are approximated | "GET /c/:org"
+monthly | route; params.org | needed | pass uncounted | no route
+plans | nothing: all share one count | needed | are approximated, but pass uncounted with PRO | no route
+jobs::org | ip; params.org | optional | get slots from a reserve | no route
+`)
+}
+
+func TestCheckFollowsTheModeOfEachFileThatSharesABucket(t *testing.T) {
+	const site = "shared_buckets: [daily]\nbuckets: {user: {limit: 5, window: 1s, key: [ip]}}\nroutes: {GET /: [daily, user]}\n"
+	for onFull, want := range map[string]string{"refuse": "are refused", "admit": "pass uncounted"} {
+		files := map[string]string{
+			"default.yaml": "buckets: {daily: {limit: 100, period: day, key: [ip]}}\non_full: " + onFull,
+			"blog.yaml":    site,
+			"shop.yaml":    site + "mode: in_order",
+		}
+		same(t, onFull, checkBuckets(t, "", files), fmt.Sprintf(`
+daily | ip | needed | %[1]s | "shop: GET /"
+blog/user | ip | optional | %[1]s | no route
+shop/user | ip | optional | %[1]s | no route
+`, want))
+	}
+}
