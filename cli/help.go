@@ -134,6 +134,9 @@ Examples:
 	# Check a policy
 	weir policy check limits.yaml
 
+	# See which buckets count refused requests
+	weir policy check --buckets limits.yaml
+
 	# Check the files of several applications together
 	weir policy check policies/
 

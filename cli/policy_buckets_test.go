@@ -5,7 +5,11 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
+	"strings"
 	"testing"
+
+	"weir/tests/kit/nodetest"
 )
 
 // checkBuckets runs weir policy check --buckets on one of the files, or on their folder. It separates the columns by bars.
@@ -71,4 +75,12 @@ blog/user | ip | optional | %[1]s | no route
 shop/user | ip | optional | %[1]s | no route
 `, want))
 	}
+}
+
+func TestManualShowsWhatCheckSaysOfBuckets(t *testing.T) {
+	_, blocks := nodetest.ReadPage(t, "../docs/routes.md")
+	at := slices.IndexFunc(blocks, func(b nodetest.CodeBlock) bool { return b.Language == "console" })
+	dir := folderWith(t, map[string]string{"limits.yaml": strings.TrimPrefix(blocks[at-1].Text, "version: 1\n")})
+	_, stdout, stderr := command("policy", "check", "--buckets", filepath.Join(dir, "limits.yaml"))
+	same(t, "output", "$ weir policy check --buckets limits.yaml\n"+stderr+strings.TrimPrefix(stdout, dir+"/"), blocks[at].Text)
 }

@@ -1,4 +1,4 @@
-# In the style of Let's Encrypt. In mode "all", a refusal names the limit that ends last.
+# In the style of Let's Encrypt. A refusal names the limit that ends last.
 version: 1
 buckets:
   address: {limit: 10, window: 3h, key: [ip64]}
