@@ -1,5 +1,6 @@
 // Notices limiters that share a count although their limits differ. A library's memory store would keep them apart.
-// It compares the keys of hits, because limiters with one prefix share nothing if their keys differ.
+// Limiters without a prefix stop the application's start. All others get a warning once they hit the same key, because limiters with one
+// prefix share nothing if their keys differ.
 import { warnOnce } from "../warn.js";
 import type { Counter } from "./counters.js";
 
@@ -11,6 +12,12 @@ const maxCounts = 1000;
 const maxNameLength = 512;
 
 const recent = new Map<string, Hit>();
+
+/**
+ * The limit of each count that a limiter without a prefix has claimed. The first hit of the process ends the claims, because a later
+ * limiter may replace an earlier one, as in tests and hot reloads, and because an error would then fail a request instead of the start.
+ */
+let claims: Map<string, string> | undefined = new Map();
 
 /** Describes a library's limit and window, each of which may be a function. */
 export function describeLimit(limit: unknown, window: unknown): string {
@@ -34,10 +41,24 @@ export class SharingWatch {
     this.#remedy = remedy;
   }
 
+  /** Notes a new limiter without a prefix. It throws a TypeError if an earlier one has another limit for the same counts. */
+  claim({ window, joins }: Omit<Counter, "name">, limit: unknown, remedy = this.#remedy): void {
+    const isComputed = typeof limit === "function";
+    if (!claims || isComputed) return;
+    const count = this.#identify({ name: this.#prefix, window, joins });
+    const earlier = claims.get(count);
+    const own = describeLimit(limit, window);
+    claims.set(count, own); // a hot reload that has changed the limit succeeds at its second try
+    if (earlier !== undefined && earlier !== own) {
+      throw new TypeError(`weir: two limiters without a prefix would share a count, but allow ${earlier} and ${own}; ${remedy}`);
+    }
+  }
+
   /** Warns, once for each prefix, if another limiter of this process has recently hit the counter with another limit. */
-  noteHit({ name, window, joins }: Counter, limiter: object, limit: string): void {
-    if (name.length > maxNameLength) return;
-    const count = JSON.stringify([this.#cluster, joins ? 0 : window, name]); // a copy, because a trimmed key retains its whole source
+  noteHit(counter: Counter, limiter: object, limit: string): void {
+    claims = undefined;
+    if (counter.name.length > maxNameLength) return;
+    const count = this.#identify(counter);
     const last = recent.get(count);
     if (last && last.limiter !== limiter && last.limit !== limit) {
       const fault = `two limiters with the prefix ${JSON.stringify(this.#prefix)} share a count, but allow ${last.limit} and ${limit}`;
@@ -45,5 +66,9 @@ export class SharingWatch {
     }
     if (!last && recent.size >= maxCounts) recent.clear();
     recent.set(count, { limiter, limit });
+  }
+
+  #identify({ name, window, joins }: Counter): string {
+    return JSON.stringify([this.#cluster, joins ? 0 : window, name]); // a copy, because a trimmed key retains its whole source
   }
 }
