@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"os/exec"
 	"slices"
 	"strconv"
 	"strings"
@@ -83,7 +84,22 @@ func TestSpringBoot(t *testing.T) {
 		"weir.nodes=" + weir.URL + "," + weir.URL + "," + weir.URL
 	open := "weir.when-away=open weir.nodes=" + dead
 	closed := "weir.nodes=" + dead + " management.server.address=127.0.0.1 " + managementPort + "=0"
-	variants := slices.AppendSeq([]string{plain, twice, cors, jetty, moved, open, closed}, maps.Keys(mistakes))
+
+	// These variants lack the manual's line for a proxy.
+	noStrategy := "spring.config.location=" + tempFile(t, "application.properties", nodetest.Block(t, javaPage, "application.properties"))
+	kubernetes := noStrategy + " spring.main.cloud-platform=kubernetes"
+	const trusts = " unasked, so visitors could evade weir's limits with a forged address. Set server.forward-headers-strategy to none "
+	mistakes[kubernetes+" "+jetty] = "On KUBERNETES, Spring Boot trusts X-Forwarded-For" + trusts
+	mistakes[kubernetes+" spring.main.lazy-initialization=true"] = "On KUBERNETES, Spring Boot trusts X-Forwarded-For" + trusts
+	mistakes[noStrategy+" DYNO=web.1 server.forward-headers-strategy="] = "On HEROKU, Spring Boot trusts X-Forwarded-For" + trusts
+	noCloud := noStrategy + " " + jetty
+	cloudOff := noStrategy + " DYNO=web.1 spring.main.cloud-platform=none"
+	direct := kubernetes + " server.forwardHeadersStrategy=none " + jetty
+	proxied := "spring.main.cloud-platform=kubernetes"
+	proxiedByNewName := kubernetes + " server.request.header.forwarded.strategy=web-server"
+
+	variants := []string{plain, twice, cors, jetty, moved, open, closed, noCloud, cloudOff, direct, proxied, proxiedByNewName}
+	variants = slices.AppendSeq(variants, maps.Keys(mistakes))
 	started := startSpring(t, settings, variants)
 	visitors := 0
 	visit := func(t *testing.T, variant string) *springVisitor {
@@ -253,6 +269,17 @@ func TestSpringBoot(t *testing.T) {
 		same(t, "the management port", v.repeat("GET /actuator/health/liveness", 1), "200")
 	})
 
+	// This comes after the tests of the log, which all variants share, because an ignored header causes a warning.
+	t.Run("starts outside a cloud or with a strategy, and a forged address gains nothing", func(t *testing.T) {
+		for _, variant := range []string{proxied, proxiedByNewName} {
+			same(t, variant, visit(t, variant).guess("/login", 3), "/login?error /login?error 429")
+		}
+		// These ignore the header, so all their visitors share the count of 127.0.0.1.
+		same(t, "outside a cloud", visit(t, noCloud).guess("/login", 3), "/login?error /login?error 429")
+		same(t, "with the platform none", visit(t, cloudOff).guess("/login", 1), "429")
+		same(t, "with the strategy none", visit(t, direct).guess("/login", 1), "429")
+	})
+
 	t.Run("does not start with a mistake", func(t *testing.T) {
 		for mistake, message := range mistakes {
 			if !strings.Contains(started[mistake], message) {
@@ -301,7 +328,9 @@ func startSpring(t *testing.T, settings map[string]string, variants []string) ma
 	for _, variant := range variants {
 		line = append(line, "--"+strings.ReplaceAll(variant, " ", " --"))
 	}
-	java := nodetest.RunLine(t, nil, line...)
+	cmd := exec.Command(line[0], line[1:]...)
+	cmd.Env = []string{} // Spring would detect the cloud platform on which the test runs.
+	java := nodetest.RunCmd(t, cmd)
 	started := map[string]string{}
 	for i, variant := range variants {
 		eventually(t, "Spring starts with "+variant, func() bool { return strings.Count(java.Stdout.String(), "\n") > i })

@@ -11,12 +11,14 @@ import org.springframework.beans.BeanWrapperImpl;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.beans.factory.annotation.Value;
+import org.springframework.boot.cloud.CloudPlatform;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
 import org.springframework.boot.context.properties.bind.DefaultValue;
 import org.springframework.boot.web.servlet.FilterRegistrationBean;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.core.env.Environment;
 import org.springframework.http.server.PathContainer;
 import org.springframework.http.server.RequestPath;
 import org.springframework.util.Assert;
@@ -32,6 +34,10 @@ import org.springframework.web.util.pattern.PathPatternParser;
 @EnableConfigurationProperties(WeirConfiguration.Settings.class)
 public class WeirConfiguration {
   private static final String SECURITY_CHAIN = "org.springframework.security.web.SecurityFilterChain";
+
+  /** Spring Boot 4.2 has added the second name for the same setting. */
+  private static final List<String> STRATEGY_PROPERTIES =
+      List.of("server.forward-headers-strategy", "server.request.header.forwarded.strategy");
 
   enum WhenAway { OPEN, CLOSED }
 
@@ -100,6 +106,18 @@ public class WeirConfiguration {
     return () -> Assert.state(filtersOf(beans).stream().noneMatch(ForwardedHeaderFilter.class::isInstance),
         "ForwardedHeaderFilter lets visitors evade weir's limits with a forged X-Forwarded-For or X-Forwarded-Prefix. "
             + "Set server.forward-headers-strategy=native, and remove any ForwardedHeaderFilter of your own");
+  }
+
+  /** Stops the application if Spring Boot would trust forwarded headers only because it has detected a cloud platform. */
+  @Bean
+  SmartInitializingSingleton weirCloudPlatformCheck(Environment environment) {
+    CloudPlatform platform = CloudPlatform.getActive(environment);
+    boolean trustsByDefault = platform != null && platform.isUsingForwardHeaders();
+    boolean hasStrategy = STRATEGY_PROPERTIES.stream().map(environment::getProperty).anyMatch(StringUtils::hasText);
+    return () -> Assert.state(hasStrategy || !trustsByDefault,
+        "On " + platform + ", Spring Boot trusts X-Forwarded-For unasked, so visitors could evade weir's limits with a forged address. "
+            + "Set server.forward-headers-strategy to none if no proxy of yours writes that header, or else to native. "
+            + "With Jetty, native is safe only if your outermost proxy replaces X-Forwarded-For and removes Forwarded");
   }
 
   /**
