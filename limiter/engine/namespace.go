@@ -16,13 +16,13 @@ func (e *Engine) Namespace(name string) (*policy.Namespace, error) {
 	if err == nil || errors.Is(err, policy.ErrUnavailable) {
 		return ns, err
 	}
-	if e.PoliciesDiffer() {
+	if len(e.LivingDissenters()) > 0 {
 		return nil, fmt.Errorf("%w %s, and other nodes have another policy; see weir status", policy.ErrUnavailable, name)
 	}
 	return nil, err
 }
 
-// PoliciesDiffer reports whether a living member has another policy than this node.
-func (e *Engine) PoliciesDiffer() bool {
-	return slices.ContainsFunc(e.dissenters(), func(m ring.Member) bool { return m.State != ring.Failed })
+// LivingDissenters returns the members that have another policy than this node, and have not failed.
+func (e *Engine) LivingDissenters() []ring.Member {
+	return slices.DeleteFunc(e.dissenters(), func(m ring.Member) bool { return m.State == ring.Failed })
 }

@@ -178,3 +178,28 @@ func TestClientsFindThePrimaryInANamespace(t *testing.T) {
 		})
 	})
 }
+
+func TestClientsKeepTheirLimitsBesideANamespaceThatNoNodeServes(t *testing.T) {
+	effort.Gate(t)
+	t.Parallel()
+	folders := [3]string{applicationFolder(t, "blog"), applicationFolder(t, "blog"), applicationFolder(t, "blog", "wiki")}
+	for _, folder := range folders {
+		putFile(t, folder+"/shop.yaml", "buckets: [")
+	}
+	f := startThree(t, folders)
+	in := func(namespace string) connection {
+		c := connection{token: nodetest.DecideToken}
+		for node := 1; node <= 3; node++ {
+			c.nodes = append(c.nodes, "http://"+f.Net.At(node, 8080)+"/ns/"+namespace)
+		}
+		return c
+	}
+	eachClient(t, func(t *testing.T, name string, start startsApplication) {
+		blog := start(t, in("blog"))
+		same(t, "the blog", blog.statuses(t, name, "/search", 4), "200 200 200 429")
+		for _, namespace := range []string{"shop", "typo"} {
+			same(t, namespace+", which fails open", start(t, in(namespace)).statuses(t, name, "/search", 4), "200 200 200 200")
+			same(t, "the blog after "+namespace, blog.statuses(t, name, "/search", 4), "429 429 429 429")
+		}
+	})
+}

@@ -206,3 +206,37 @@ func TestBrokenFileLeavesTheOtherSitesOfAProxyTheirLimits(t *testing.T) {
 		})
 	}
 }
+
+// While policies differ, no node can tell by itself whether another one has a namespace.
+func TestSpreadingEditLeavesTheOtherSitesOfAProxyTheirLimits(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, 0)
+	f.Args = []string{"--forward-timeout", "5s", "--forward-auth", "--tokens-file", tempFile(t, "tokens", adminAndDecide)}
+	f.Token = nodetest.AdminToken
+	var hosts []string
+	for i, own := range []string{"shop", "wiki"} {
+		folder := folderOf(t, "blog")
+		putFile(t, filepath.Join(folder, own+".yaml"), sitePolicies["shop"])
+		putFile(t, filepath.Join(folder, "broken.yaml"), "version: 1\nbuckets: {")
+		f.Start(i+1, "--policy", folder)
+		hosts = append(hosts, strings.TrimSuffix(f.Net.At(i+1, 0), ":0"))
+	}
+	f.AwaitAgreement(2, 1, 2)
+	for proxy := range proxyKinds() {
+		t.Run(proxy, func(t *testing.T) {
+			repeatsNginx(t, proxy)
+			p := startSites(t, proxy, hosts, "blog", "typo", "broken", "shop", "wiki")
+			allowed := func(times int, site string) string {
+				return fmt.Sprint(p.count(times, http.StatusOK, 20, "/", "Host", site+".test"))
+			}
+			same(t, "allowed in the blog", allowed(6, "blog"), "5")
+			for _, c := range []struct{ site, want string }{{"typo", "8"}, {"broken", "8"}, {"shop", "3"}, {"wiki", "3"}} {
+				var visitors sync.WaitGroup
+				visitors.Go(func() { same(t, "allowed in "+c.site, allowed(8, c.site), c.want) })
+				same(t, "allowed in the blog beside "+c.site, allowed(20, "blog"), "0")
+				visitors.Wait()
+				same(t, "allowed in the blog after "+c.site, allowed(4, "blog"), "0")
+			}
+		})
+	}
+}
