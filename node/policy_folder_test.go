@@ -7,11 +7,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"weir/internal/faults"
 	"weir/policy"
 	"weir/policy/file"
 	"weir/tests/kit/foldertest"
+	"weir/tests/kit/testclock"
 )
 
 const (
@@ -193,6 +195,78 @@ func TestDefaultCannotDropABucketThatAnotherFileShares(t *testing.T) {
 		`DIR/shop.yaml:4: default.yaml has no bucket "team"; declare it there`+staysInForce)
 	n.write("shop", limitedTo(20))
 	n.expect("when no file shares it", "blog/user=31 shop/user=20", "")
+}
+
+// openWithWiki returns a node with a clock that the test moves. Only its wiki shares the bucket team.
+func openWithWiki(t *testing.T) (folderNode, *testclock.Clock) {
+	t.Helper()
+	clock := testclock.New()
+	dir := shopAndBlog.With("default", declaresTeam).With("wiki", limitedTo(40)+sharesTeam).Write(t, t.TempDir())
+	n, err := openAlone(t, Config{PolicyFile: dir, Now: clock.Now})
+	if err != nil {
+		t.Fatal(err)
+	}
+	n.policyTimer.stop()
+	n.reloadPolicyFiles(false)
+	return folderNode{n, t, dir}, clock
+}
+
+const (
+	withWiki   = "team=100 blog/user=30 shop/user=20 wiki/user=40"
+	wikiIsGone = "DIR/wiki.yaml is gone (its last version stays in force; to remove the namespace, restart the node)"
+	wikiBlocks = refusedAPart + "DIR/default.yaml would break the namespace wiki, whose file is gone; " +
+		"the node drops that namespace once it has had no call for a minute; " + wikiIsGone
+)
+
+func TestRemovedNamespaceYieldsToDefaultAfterAMinuteWithoutACall(t *testing.T) {
+	t.Parallel()
+	n, clock := openWithWiki(t)
+	same(t, "a request in the shop", n.take("shop"), "19")
+	n.must(os.Remove(filepath.Join(n.dir, "wiki.yaml")))
+	n.write("default", "version: 1")
+	for _, left := range []string{"39", "38", "37"} {
+		same(t, "a request in the wiki", n.take("wiki"), left)
+		n.expect("while the wiki gets calls", withWiki, wikiBlocks)
+		clock.Advance(59 * time.Second)
+		n.expect("59 s after a call", withWiki, wikiBlocks)
+	}
+	same(t, "a request in the shop, which keeps no other namespace", n.take("shop"), "18")
+	clock.Advance(time.Second)
+	n.expect("a minute after the last call", "blog/user=30 shop/user=20", "")
+	same(t, "the wiki afterwards", n.take("wiki"), `namespace: unknown namespace "wiki"`)
+	same(t, "the shop afterwards", n.take("shop"), "17")
+	same(t, "the policy that other nodes see", n.Self().Policy, openFolder(t, n.dir).Self().Policy)
+}
+
+func TestIdleNamespaceStaysUnlessItsFileIsGoneAndItBlocksDefault(t *testing.T) {
+	t.Parallel()
+	n, clock := openWithWiki(t)
+	clock.Advance(time.Hour)
+	n.write("default", "version: 1")
+	n.expect("while its file exists", withWiki, refusedAPart+"DIR/default.yaml would break the namespace wiki, so edit that first: "+
+		`DIR/wiki.yaml:4: default.yaml has no bucket "team"; declare it there`+staysInForce)
+	n.write("default", declaresTeam)
+	n.must(os.Remove(filepath.Join(n.dir, "wiki.yaml")))
+	n.expect("while it blocks nothing", withWiki, refusedAPart+wikiIsGone)
+
+	same(t, "a request", n.take("wiki"), "39")
+	n.limiter.SetPolicy(n.limiter.Policy())
+	n.write("default", "version: 1")
+	_, err := n.ReloadPolicy()
+	same(t, "weir reload fails just after a call", fmt.Sprint(err != nil), "true")
+	n.expect("just after a call", withWiki, wikiBlocks)
+}
+
+func TestFaultNamesWhatIsLeftAfterANamespaceIsDropped(t *testing.T) {
+	t.Parallel()
+	const shopIsBroken = "DIR/shop.yaml:1: version is 2; write version: 1" + staysInForce
+	n, clock := openWithWiki(t)
+	n.must(os.Remove(filepath.Join(n.dir, "wiki.yaml")))
+	n.write("default", "version: 1")
+	n.write("shop", invalidVersion)
+	n.expect("at first", withWiki, strings.Replace(wikiBlocks, wikiIsGone, shopIsBroken+"; "+wikiIsGone, 1))
+	clock.Advance(time.Minute)
+	n.expect("after a minute", "blog/user=30 shop/user=20", refusedAPart+shopIsBroken)
 }
 
 func TestMisnamedFileHasAFaultUntilItIsRenamed(t *testing.T) {

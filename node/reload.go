@@ -156,6 +156,7 @@ func (n *Node) reloadCredentials(force bool) {
 
 func (n *Node) reloadPolicyFiles(force bool) {
 	if n.config.hasPolicyFiles() {
+		n.policyReloader.retryIfIdle()
 		_, _ = n.policyReloader.reload(force)
 		n.checkDomains()
 	}

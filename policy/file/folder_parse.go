@@ -10,6 +10,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"weir/internal/fair"
 	"weir/policy"
@@ -37,6 +38,20 @@ func LoadPath(path string, check Check) (loaded Loaded, err error) {
 		return Loaded{}, err
 	}
 	return f.Parse(nil, check)
+}
+
+// IdleAfter is how long a namespace must have had no call to count as idle.
+const IdleAfter = time.Minute
+
+// WithIdle returns the folder for a running node, which knows its idle namespaces. If the file of such a namespace is gone, and
+// its last version is invalid under default.yaml, [Folder.Parse] drops the namespace instead of refusing default.yaml.
+func (f Folder) WithIdle(isIdle func(namespace string) bool) Folder {
+	f.isIdle = isIdle
+	return f
+}
+
+func (f Folder) mayDrop(namespace string) bool {
+	return f.isGone(namespace) && f.isIdle != nil && f.isIdle(namespace)
 }
 
 // Parse returns one policy for all files. inForce is the policy that it will replace, or nil at a start.
@@ -134,6 +149,7 @@ func (p *folderParser) lastVersion(namespace string) entry {
 type breaksNamespace struct {
 	error
 	outcome outcome // outcome says in the message what the node does instead. It is empty if the namespace's file is gone.
+	removed string  // removed is the name of the namespace if its file is gone.
 }
 
 // breaks returns the error of a default.yaml under which the last version of a namespace's file is invalid. cause is that file's
@@ -141,14 +157,15 @@ type breaksNamespace struct {
 func (p *folderParser) breaks(defaults entry, namespace string, cause error) breaksNamespace {
 	problem := defaults.path + " would break the namespace " + namespace
 	if p.isGone(namespace) {
-		return breaksNamespace{error: errors.New(problem + ", which stays in force although its file is gone; restart the node")}
+		problem += ", whose file is gone; the node drops that namespace once it has had no call for a minute"
+		return breaksNamespace{error: errors.New(problem), removed: namespace}
 	}
 	first, _, _ := strings.Cut(cause.Error(), "\n")
-	return breaksNamespace{errors.New(problem + ", so edit that first: " + first), kept}
+	return breaksNamespace{error: errors.New(problem + ", so edit that first: " + first), outcome: kept}
 }
 
 // parseWith parses all files with one version of default.yaml. It fails if that is invalid, or if a namespace that is in
-// force would have no valid version any more.
+// force would have no valid version any more, and may not be dropped.
 func (p *folderParser) parseWith(defaults entry) (Loaded, error) {
 	base, err := p.read(origin{file: defaults.path}, defaults)
 	if err != nil {
@@ -159,10 +176,12 @@ func (p *folderParser) parseWith(defaults entry) (Loaded, error) {
 	for _, name := range p.namespaces() {
 		p.pacer.Rest()
 		file, err := p.choose(name, base, &loaded)
-		if err != nil {
+		switch {
+		case err == nil:
+			others = append(others, file)
+		case !p.mayDrop(name):
 			return Loaded{}, p.breaks(defaults, name, err)
 		}
-		others = append(others, file)
 	}
 	loaded.Policy = policy.Join(policy.File{Content: base.policy, Source: defaults.source}, others...)
 	p.noteUnread(&loaded)

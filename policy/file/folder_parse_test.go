@@ -79,7 +79,8 @@ func TestReloadKeepsTheLastVersionOfARefusedFileAndLoadsTheOthers(t *testing.T) 
 			`default.yaml would break the namespace blog, so edit that first: blog.yaml:2: default.yaml has no bucket "monthly"; ` +
 				"declare it there" + kept},
 		{"a shared bucket that goes with its files", foldertest.Files{"default": "version: 1"}, allApplications,
-			"default.yaml would break the namespace blog, which stays in force although its file is gone; restart the node\n" +
+			"default.yaml would break the namespace blog, whose file is gone; " +
+				"the node drops that namespace once it has had no call for a minute\n" +
 				"blog.yaml" + gone + "\nshop.yaml" + gone},
 	} {
 		inForce := applications.Policy(t)
@@ -90,6 +91,20 @@ func TestReloadKeepsTheLastVersionOfARefusedFileAndLoadsTheOthers(t *testing.T) 
 			expectText(t, "the refusal of "+c.name, loaded.Refused.Error(), c.refused)
 			inForce = loaded.Policy
 		}
+	}
+}
+
+func TestRemovedNamespacesAreDroppedOnlyIfAllThatBlockDefaultAreIdle(t *testing.T) {
+	for idle, want := range map[string]string{
+		"":          allApplications + ", blocked by blog",
+		"blog":      allApplications + ", blocked by shop",
+		"shop":      allApplications + ", blocked by blog",
+		"blog shop": ", blocked by ",
+	} {
+		folder := foldertest.Files{"default": "version: 1"}.Folder().WithIdle(func(name string) bool { return strings.Contains(idle, name) })
+		loaded, err := folder.Parse(applications.Policy(t), nil)
+		must(t, err)
+		expectText(t, "idle: "+idle, limitsOf(loaded.Policy)+", blocked by "+loaded.Refused.RemovedBlocker(), want)
 	}
 }
 

@@ -27,6 +27,16 @@ const (
 // Refusals lists the files of a folder that are not in force. All other files are in force.
 type Refusals []Refusal
 
+// RemovedBlocker returns the namespace whose file is gone, and whose last version keeps default.yaml from loading, or "".
+func (all Refusals) RemovedBlocker() string {
+	for _, r := range all {
+		if breaks, ok := r.Err.(breaksNamespace); ok {
+			return breaks.removed
+		}
+	}
+	return ""
+}
+
 // Error returns one line for each of the first files, with its first error and what follows from it.
 func (all Refusals) Error() string {
 	const mostFiles = 5
