@@ -198,6 +198,37 @@ func TestCommandsForCustomersUseTheOperatorsNames(t *testing.T) {
 		"1 refused by the block of an operator; weir why shows whose, why and until when")
 }
 
+func TestListNamesTheNamespaceInWhichAPlanIsOverruled(t *testing.T) {
+	t.Parallel()
+	withPro := strings.Replace(blogLimits, "GOLD: 200", "PRO: 150, GOLD: 200", 1)
+	const inBlog = `flags in the namespace blog, by the override "later"`
+	for name, test := range map[string]struct {
+		files       map[string]string
+		later, want string
+	}{
+		"the blog has both plans": {map[string]string{"blog.yaml": withPro}, "--flag GOLD", inBlog},
+		"two namespaces have both": {map[string]string{"blog.yaml": withPro, "wiki.yaml": withPro}, "--flag GOLD",
+			`flags in the namespaces blog and wiki, by the override "later"`},
+		"only the default file has both": {
+			map[string]string{"default.yaml": strings.Replace(sharedQuota, "PRO:", "GOLD: 9, PRO:", 1),
+				"shop.yaml": strings.Replace(withPro, ", GOLD: 200", "", 1)},
+			"--flag GOLD", `flags in the namespace default, by the override "later"`},
+		"a limit overrules the rest": {map[string]string{"blog.yaml": withPro}, "--flag GOLD --limit monthly=7 --limit blog/user=8",
+			inBlog + "\n" + `flags in monthly, by the limit of the override "later"`},
+		"no file has both":        {nil, "--flag GOLD", ""},
+		"the same plan":           {map[string]string{"blog.yaml": withPro}, "--flag PRO", ""},
+		"it is overruled in each": {map[string]string{"blog.yaml": withPro}, "--no-flags", `flags, by the override "later"`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := startFolder(t, test.files)
+			c.run("override set --account acme --name first --flag PRO")
+			c.run("override set --account acme --name later " + test.later)
+			marks := strings.ReplaceAll(linesWith(c.run("override list"), "Overruled"), `Overruled in the override "first" of account acme: `, "")
+			same(t, "the marks", strings.TrimSpace(marks), test.want)
+		})
+	}
+}
+
 func TestPreviewComparesTheFileOfOneNamespace(t *testing.T) {
 	t.Parallel()
 	c := startFolder(t, nil)

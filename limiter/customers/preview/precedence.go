@@ -1,6 +1,7 @@
 package preview
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -54,9 +55,14 @@ func (s setting) isSkippedBy(b *policy.Bucket) bool {
 // ban is the value of a limit that refuses everything.
 const ban = "0"
 
+// planOf returns a text that is equal for overrides with the same flags.
+func planOf(o *override.Override) string {
+	return strings.Join(slices.Sorted(slices.Values(o.Flags)), " ")
+}
+
 func settingsOf(o *override.Override) (list []setting) {
 	if o.Flags != nil {
-		list = append(list, setting{flagsField, strings.Join(slices.Sorted(slices.Values(o.Flags)), " "), o})
+		list = append(list, setting{flagsField, planOf(o), o})
 	}
 	for _, bucket := range slices.Sorted(maps.Keys(o.Limits)) {
 		list = append(list, setting{limitField(bucket), strconv.FormatInt(o.Limits[bucket], 10), o})
@@ -190,7 +196,7 @@ func (p *Precedence) Overruled(o *override.Override) []string {
 	if len(siblings) == 1 && len(p.shared) == 0 {
 		return nil
 	}
-	causes, standing := p.overruledBySiblings(o, winners(p.withoutForeignPlans(siblings, o)))
+	causes, standing := p.overruledBySiblings(o, siblings)
 	p.eachNeighbour(o, func(b *policy.Bucket, _ string, theirs map[field]rivals) {
 		note := func(part, what string, by *override.Override) {
 			causes = append(causes, fmt.Sprintf("%s in %s, by %sthe %s%s, where a request has both", part, b.Name, what, Describe(by.Subject, by.Name), untilOf(by)))
@@ -200,6 +206,7 @@ func (p *Precedence) Overruled(o *override.Override) []string {
 			rival := theirs[s.field].rivalIn(b, s)
 			switch {
 			case !s.appliesIn(b), s.isSkippedBy(b):
+			case s.field == flagsField && overrulingPlan(b, o, siblings) != nil:
 			case rival != nil && !rival.At.Before(o.At):
 				note(s.name, "", rival)
 			case s.field == flagsField && limits.latest.by != nil && hasFlag(b, o.Flags...):
@@ -210,42 +217,72 @@ func (p *Precedence) Overruled(o *override.Override) []string {
 	return causes
 }
 
-// withoutForeignPlans removes the plans from a subject's overrides that are meant for other namespaces than the plan of o. Such
-// plans replace that of o in no bucket.
-func (p *Precedence) withoutForeignPlans(siblings []override.Override, o *override.Override) []override.Override {
-	if o.Flags == nil || !p.world.policy.HasNamespaces() {
-		return siblings
-	}
-	buckets := BucketsOf(p.world.policy)
-	for i, other := range siblings {
-		hasBoth := func(b *policy.Bucket) bool {
-			return flagsField.appliesIn(b) && !b.SkipsPlan(o.Flags) && !b.SkipsPlan(other.Flags)
+// overrulingPlan returns the override whose plan replaces that of o in a bucket, or nil. siblings has all overrides of the subject,
+// the latest last.
+func overrulingPlan(b *policy.Bucket, o *override.Override, siblings []override.Override) *override.Override {
+	for i := range slices.Backward(siblings) {
+		latest := &siblings[i]
+		if latest.Flags == nil || b.SkipsPlan(latest.Flags) {
+			continue
 		}
-		if other.Name != o.Name && !slices.ContainsFunc(buckets, hasBoth) {
-			siblings[i].Flags = nil
+		if planOf(latest) == planOf(o) {
+			return nil
+		}
+		return latest
+	}
+	return nil
+}
+
+// describeOverruledPlan says which siblings overrule the plan of o. Each namespace skips the plans that its file does not mention,
+// so the texts name the namespaces, unless one sibling wins wherever the plan has a meaning.
+func (p *Precedence) describeOverruledPlan(o *override.Override, siblings []override.Override) (causes []string) {
+	// wonBy has the namespaces in which each sibling wins. Under nil, it has those in which the plan of o applies.
+	wonBy := make(map[*override.Override][]string)
+	seen := make(map[string]bool)
+	for _, b := range BucketsOf(p.world.policy) {
+		name := cmp.Or(b.Namespace(), policy.DefaultNamespace)
+		if seen[name] || !flagsField.appliesIn(b) || b.SkipsPlan(o.Flags) {
+			continue
+		}
+		seen[name] = true
+		winner := overrulingPlan(b, o, siblings)
+		wonBy[winner] = append(wonBy[winner], name)
+	}
+	for i := range siblings {
+		names, by := wonBy[&siblings[i]], describeSibling(&siblings[i])
+		switch len(names) {
+		case 0:
+		case len(seen):
+			causes = append(causes, "flags, by "+by)
+		case 1:
+			causes = append(causes, fmt.Sprintf("flags in the namespace %s, by %s", names[0], by))
+		default:
+			causes = append(causes, fmt.Sprintf("flags in the namespaces %s, by %s", english.List(names, "and"), by))
 		}
 	}
-	return siblings
+	return causes
 }
 
 // overruledBySiblings describes the parts of o that other overrides of its subject overrule, and returns the settings that still
-// apply.
-func (p *Precedence) overruledBySiblings(o *override.Override, won map[field]setting) (causes []string, standing []setting) {
+// apply. A plan is always among those, because [overrulingPlan] decides about it in each bucket.
+func (p *Precedence) overruledBySiblings(o *override.Override, siblings []override.Override) (causes []string, standing []setting) {
+	won := winners(siblings)
+	if o.Flags != nil {
+		causes = p.describeOverruledPlan(o, siblings)
+		for _, b := range BucketsOf(p.world.policy) {
+			by := won[limitField(b.Name)].by
+			if by != nil && by.Name != o.Name && hasFlag(b, o.Flags...) && overrulingPlan(b, o, siblings) == nil {
+				causes = append(causes, fmt.Sprintf("flags in %s, by the limit of %s", b.Name, describeSibling(by)))
+			}
+		}
+	}
 	for _, s := range settingsOf(o) {
 		winner := won[s.field]
-		if winner.by != nil && winner.value != s.value {
+		if s.field != flagsField && winner.by != nil && winner.value != s.value {
 			causes = append(causes, fmt.Sprintf("%s, by %s", s.field, describeSibling(winner.by)))
 			continue
 		}
 		standing = append(standing, s)
-		if s.field != flagsField {
-			continue
-		}
-		for _, b := range BucketsOf(p.world.policy) {
-			if by := won[limitField(b.Name)].by; by != nil && by.Name != o.Name && hasFlag(b, o.Flags...) {
-				causes = append(causes, fmt.Sprintf("flags in %s, by the limit of %s", b.Name, describeSibling(by)))
-			}
-		}
 	}
 	for _, bucket := range slices.Sorted(maps.Keys(o.Extra)) {
 		if winner := won[limitField(bucket)]; winner.value == ban {
