@@ -223,7 +223,8 @@ func TestListNamesTheNamespaceInWhichAPlanIsOverruled(t *testing.T) {
 			c := startFolder(t, test.files)
 			c.run("override set --account acme --name first --flag PRO")
 			c.run("override set --account acme --name later " + test.later)
-			marks := strings.ReplaceAll(linesWith(c.run("override list"), "Overruled"), `Overruled in the override "first" of account acme: `, "")
+			const head = `Overruled in the override "first" of account acme: `
+			marks := strings.ReplaceAll(linesWith(c.run("override list"), "Overruled"), head, "")
 			same(t, "the marks", strings.TrimSpace(marks), test.want)
 		})
 	}

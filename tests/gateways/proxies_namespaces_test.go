@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"weir/tests/kit/nodetest"
@@ -226,16 +227,22 @@ func TestSpreadingEditLeavesTheOtherSitesOfAProxyTheirLimits(t *testing.T) {
 		t.Run(proxy, func(t *testing.T) {
 			repeatsNginx(t, proxy)
 			p := startSites(t, proxy, hosts, "blog", "typo", "broken", "shop", "wiki")
-			allowed := func(times int, site string) string {
-				return fmt.Sprint(p.count(times, http.StatusOK, 20, "/", "Host", site+".test"))
-			}
-			same(t, "allowed in the blog", allowed(6, "blog"), "5")
-			for _, c := range []struct{ site, want string }{{"typo", "8"}, {"broken", "8"}, {"shop", "3"}, {"wiki", "3"}} {
+			allowed := func(times int, site string) int { return p.count(times, http.StatusOK, 20, "/", "Host", site+".test") }
+			same(t, "allowed in the blog", fmt.Sprint(allowed(6, "blog")), "5")
+			for _, c := range []struct{ site, want string }{{"typo", "64"}, {"broken", "64"}, {"shop", "3"}, {"wiki", "3"}} {
+				var inSite, inBlog atomic.Int64
 				var visitors sync.WaitGroup
-				visitors.Go(func() { same(t, "allowed in "+c.site, allowed(8, c.site), c.want) })
-				same(t, "allowed in the blog beside "+c.site, allowed(20, "blog"), "0")
+				for range 16 { // Caddy's retries would outlast the failures that a single visitor causes.
+					visitors.Go(func() {
+						for range 4 {
+							inSite.Add(int64(allowed(1, c.site)))
+							inBlog.Add(int64(allowed(1, "blog")))
+						}
+					})
+				}
 				visitors.Wait()
-				same(t, "allowed in the blog after "+c.site, allowed(4, "blog"), "0")
+				same(t, "allowed in "+c.site, fmt.Sprint(inSite.Load()), c.want)
+				same(t, "allowed in the blog beside "+c.site, fmt.Sprint(inBlog.Load()), "0")
 			}
 		})
 	}

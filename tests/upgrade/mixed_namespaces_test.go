@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"weir/tests/kit/apitest"
 	"weir/tests/kit/foldertest"
 	"weir/tests/kit/nodetest"
 )
@@ -202,6 +203,29 @@ func mixWithNamespaces(t *testing.T, old, current version) {
 	c.spendInBoth(3)
 	c.start(current, 1)
 	c.spendInBoth(1)
+}
+
+// relayBesideTheRelease gives a new file first to the release, which takes no relayed calls, and then to a current node.
+func relayBesideTheRelease(t *testing.T, old, current version) {
+	c := newCompany(t)
+	withoutShop := c.folder
+	c.folder = foldertest.Files{"default": fmt.Sprintf(defaultFile, distantDay())}.Write(t, t.TempDir())
+	foldertest.Files{"shop": "version: 1\nbuckets: {user: {limit: 9, window: 366d}}\nroutes: {'*': [user]}\n"}.Write(t, c.folder)
+	start := func(node int, v version, folder string) {
+		c.Args = []string{"--policy", folder, "--forward-timeout", "5s", "--forward-auth"}
+		c.restart(node, v)
+		c.settle()
+	}
+	status := func(node int) string {
+		r := apitest.Send(t, c.HTTP, http.MethodGet, c.Net.At(node, 8080)+"/ns/shop/v1/forward-auth?refusal=403", "",
+			"X-Forwarded-Method", "GET", "X-Forwarded-Uri", "/", "X-Forwarded-For", "192.0.2.1")
+		return fmt.Sprint(r.Status)
+	}
+	start(1, current, withoutShop)
+	start(2, old, c.folder)
+	same(t, "the proxy must ask the release itself", status(1)+" "+status(2), "503 200")
+	start(3, current, c.folder)
+	same(t, "the node relays past the release", status(1), "200")
 }
 
 // goBackWithNamespaces takes all nodes back to the release, one at a time. It then restarts them on the files that the release

@@ -36,6 +36,7 @@ func TestReleasesKeepWorking(t *testing.T) {
 	run("refunds across versions", func(t *testing.T) { refundInMixedCluster(t, old, current) })
 	run("namespaces in a mixed cluster", func(t *testing.T) { mixWithNamespaces(t, old, current) })
 	run("namespaces through going back", func(t *testing.T) { goBackWithNamespaces(t, old, current) })
+	run("relayed calls in a mixed cluster", func(t *testing.T) { relayBesideTheRelease(t, old, current) })
 	run("queues in a mixed cluster", func(t *testing.T) { queueInMixedCluster(t, old, current) })
 	run("counts and records in a mixed cluster", func(t *testing.T) { mixWithRecords(t, old, current) })
 	run("overrides through going back", func(t *testing.T) { goBackWithOverrides(t, old, current) })
