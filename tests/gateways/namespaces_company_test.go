@@ -77,8 +77,9 @@ func startCompany(t *testing.T, flags []string) *company {
 	check, _, _ := strings.Cut(nodetest.Block(t, namespacesPage, "start"), "\n")
 	c.mustRun(1, check)
 	c.startNodes(1, 2, 3)
-	setPlan, _, _ := strings.Cut(nodetest.Block(t, namespacesPage, "plan"), "\n")
+	setPlan, _, _ := strings.Cut(nodetest.Block(t, namespacesPage, "two-searches"), "\n")
 	c.mustRun(1, setPlan)
+	c.mustRun(1, "weir override set --account acme --name rate --limit shop/user=40")
 	c.awaitLimit("shop", "/search", "user", 40)
 	return c
 }

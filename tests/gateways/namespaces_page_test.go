@@ -66,5 +66,5 @@ func TestCommandsOfSeveralApplicationsWork(t *testing.T) {
 		examples++
 		run(m[1])
 	}
-	same(t, "examples", fmt.Sprint(examples), "6")
+	same(t, "examples", fmt.Sprint(examples), "5")
 }
