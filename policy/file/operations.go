@@ -19,8 +19,9 @@ const windowOfRequest = "interval"
 func (r *reader) operations(v *value) {
 	var rules []*policy.OperationRule
 	var values []*value // values has the file's value for each rule.
+	isCopy := r.isCopyOfBuiltIn()
 	for _, e := range r.entries(v, "operation", "login: {email: {kind: bucket, key: email, limit: 5, window: 15m}}") {
-		o := &policy.Operation{Name: e.key}
+		o := &policy.Operation{Name: e.key, InOrder: isCopy}
 		if n := len(e.values); e.kind == mapping && (n == 0 || n > maxRules) {
 			r.addError(e.line, "%s has %d rules; write 1 to %d", e.name, n, maxRules)
 			continue
