@@ -97,11 +97,23 @@ func (d dice) lookalike(f model.Folder) model.Policy {
 	return d.edit(original)
 }
 
+// ruleKeys has the keys of an operation's rules, which are also their names. Each key has its counts in another partition.
+var ruleKeys = []string{"account", "phone", "ticket"}
+
+// highestRuleLimit is low, so that several rules of an operation often refuse together.
+const highestRuleLimit = 2
+
 // withOperations returns a file with up to two operations in place of its own.
 func (d dice) withOperations(p model.Policy) model.Policy {
 	p.Operations = nil
 	for _, name := range operations[:d.below(3)] {
-		p.Operations = append(p.Operations, model.Operation{Name: name, Limit: int64(1 + d.below(highestLimit)), Window: pick(d, spans...)})
+		o := model.Operation{Name: name}
+		for _, key := range ruleKeys[:1+d.below(len(ruleKeys))] {
+			rule := model.Rule{Name: key, Limit: int64(1 + d.below(highestRuleLimit)), Window: pick(d, spans...)}
+			rule.Code = pick(d, "USUAL", "USUAL", "OTHER")
+			o.Rules = append(o.Rules, rule)
+		}
+		p.Operations = append(p.Operations, o)
 	}
 	return p
 }

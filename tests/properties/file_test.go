@@ -60,7 +60,10 @@ func fileOf(p model.Policy) string {
 		fmt.Fprintf(&routes, "  %s: %s\n", r.Name, list(items))
 	}
 	for _, o := range p.Operations {
-		fmt.Fprintf(&allowances, "  %s: {tries: {kind: quota, key: account, limit: %d, window: %s}}\n", o.Name, o.Limit, o.Window)
+		fmt.Fprintf(&allowances, "  %s:\n", o.Name)
+		for _, r := range o.Rules {
+			fmt.Fprintf(&allowances, "    %s: {kind: quota, key: %[1]s, limit: %d, window: %s, code: %s}\n", r.Name, r.Limit, r.Window, r.Code)
+		}
 	}
 	text := "version: 1\n" + top.String() + section("buckets", &buckets) + section("routes", &routes) + section("allowances", &allowances)
 	if p.IsMalformed {

@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
+	"strings"
 	"testing/synctest"
 	"time"
 
@@ -240,17 +241,19 @@ func (p *product) decide(requests []model.Request) (decisions []model.Decision) 
 }
 
 // operate takes one unit from an operation.
-func (p *product) operate(namespace, name, account string) model.Outcome {
-	request := policy.OperationRequest{Namespace: namespace, Subject: policy.Subject{Account: account}}
+func (p *product) operate(namespace, name, account string) model.OperationOutcome {
+	request := policy.OperationRequest{Namespace: namespace, Subject: policy.Subject{Account: account, Phone: account, Ticket: account}}
 	d, err := p.next().Operate(p.t.Context(), name, &request)
 	if err != nil {
-		return model.Outcome{Invalid: p.fieldOf(err)}
+		return model.OperationOutcome{Outcome: model.Outcome{Invalid: p.fieldOf(err)}}
 	}
-	r := d.Results[0]
-	if r.Bucket != name+"/tries" {
+	r := d.Results[len(d.Results)-1]
+	rule, hasPrefix := strings.CutPrefix(r.Bucket, name+"/")
+	if !hasPrefix {
 		p.t.Fatalf("the operation %s of %q calls its rule %s", name, namespace, r.Bucket)
 	}
-	return model.Outcome{Allowed: d.Allowed(), Limit: r.Limit, Remaining: r.Remaining}
+	outcome := model.Outcome{Allowed: d.Allowed(), Limit: r.Limit, Remaining: r.Remaining}
+	return model.OperationOutcome{Outcome: outcome, Rule: rule, Wait: p.read(d.AppendJSON(nil)).RetryAfter}
 }
 
 // check takes one unit from a key of /v1/check.

@@ -9,7 +9,7 @@
 //	policy.go      a policy, and what weir refuses    policy.md
 //	folder.go      a folder of files, and its reloads namespaces.md, "Mistakes and failures"
 //	namespace.go   names and plans in a folder        namespaces.md, "What belongs to a namespace"
-//	outside.go     takes of operations and checks     operations.md; api.md, "POST /v1/check"
+//	outside.go     takes of operations and checks     handlers.md; api.md, "POST /v1/check"
 //	weir.go        counts, and edits                  policy-changes.md
 //	key.go         keys and placeholders              policy.md, "Keys"; built-in.md, "Placeholders"
 //	operator.go    blocks of callers, and weir why    admin-api.md; troubleshooting.md
