@@ -48,7 +48,8 @@ HASH (address 192.0.2.3) 1
 
 func TestTopShowsABlockedAddressThatOnlyTriesOperations(t *testing.T) {
 	t.Parallel()
-	const rules = "version: 1\nallowances: {log_in: {failures: {kind: lockout, key: ip64, limit: 5, window: 15m}}}"
+	const rules = "version: 1\n" +
+		"allowances: {log_in: {failures: {kind: lockout, key: ip64, limit: 5, window: 15m, cleared_by_succeed: false}}}"
 	c := withCustomers{T: t, Cluster: nodetest.Start(t, 1, nodetest.ParsePolicy(t, rules), testclock.New())}
 	c.run("block --ip 192.0.2.1 --for 1h")
 	for range 3 {

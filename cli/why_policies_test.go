@@ -43,7 +43,8 @@ func TestWhyTellsAPaidFeatureFromABan(t *testing.T) {
 
 func TestWhyFindsALockout(t *testing.T) {
 	t.Parallel()
-	c := startThree(t, "version: 1\nallowances: {log_in: {tries: {kind: lockout, key: account, limit: 2, window: 15m}}}")
+	c := startThree(t, "version: 1\n"+
+		"allowances: {log_in: {tries: {kind: lockout, key: account, limit: 2, window: 15m, cleared_by_succeed: false}}}")
 	const free = "0 Account k is not limited now, and weir remembers no recent refusal\n"
 	const uncounted = "0 Account k" + unknown + "\n"
 	for _, want := range []string{uncounted, free} {

@@ -17,7 +17,7 @@ buckets:
   plain: {limit: 100000, period: hour, key: [account], report: true}
   tokens: {limit: 100000, window: 1d, key: [params.org], counts: costs.tokens}
 routes: {GET /plain: [plain, tokens]}
-allowances: {greet: {r: {kind: lockout, key: account, limit: 999, window: 1h}}}
+allowances: {greet: {r: {kind: lockout, key: account, limit: 999, window: 1h, cleared_by_succeed: false}}}
 `
 
 // nullBodies has valid requests for each endpoint that reads JSON.

@@ -19,7 +19,8 @@ func loginRules(onUnreachable string) string {
 	return "version: 1\non_unreachable: " + onUnreachable + "\nallowances:\n" +
 		"  login:\n    mail: {kind: bucket, key: email, limit: 2, window: 10s}\n    account: {kind: cooldown, key: account, window: 1m, cleared_by_succeed: true}\n" +
 		"  twice:\n    first: {kind: bucket, key: account, limit: 2, window: 10s}\n    second: {kind: bucket, key: [account, channel], limit: 1, window: 10s}\n" +
-		"    failures: {kind: lockout, key: [account, code], optional: true, limit: 1, window: 10s, shape: 400_root, code: NO}\n"
+		"    failures: {kind: lockout, key: [account, code], optional: true, limit: 1, window: 10s, shape: 400_root, code: NO,\n" +
+		"               cleared_by_succeed: false}\n"
 }
 
 func operationAt(n *node, operation, body string) string {

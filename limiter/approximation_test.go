@@ -35,7 +35,7 @@ buckets:
   brief:    {limit: 5, rolling: 2h, key: [params.id], exempt_from_global: true, refund_on: [401]}
   any:      {limit: 100, window: 2h}
 allowances:
-  lockout:  {r: {kind: lockout, key: ip64, limit: 5, window: 2h}}
+  lockout:  {r: {kind: lockout, key: ip64, limit: 5, window: 2h, cleared_by_succeed: false}}
   bucket:   {r: {kind: bucket, key: ip64, limit: 5, window: 2h}}
   quota:    {r: {kind: quota, key: ip64, limit: 5, window: 2h}}
   resend:   {r: {kind: "cooldown:code", key: ip64, window: 2h}}

@@ -31,7 +31,7 @@ routes:
   POST /plain: [{plain: 0}]
   POST /paid: [{bad_logins: 0}, paid]
 allowances:
-  lockout: {r: {kind: lockout, key: ip64, limit: 5, window: 2h}}
+  lockout: {r: {kind: lockout, key: ip64, limit: 5, window: 2h, cleared_by_succeed: false}}
   start:   {r: {kind: "cooldown_start:code", key: ip64, window: 2h}}
   resend:  {r: {kind: "cooldown:code", key: ip64, window: 2h}}
   issued:  {r: {kind: after_issue, key: ip64, window: 2h}}

@@ -108,7 +108,7 @@ func TestTriesEndWithAShortLockout(t *testing.T) {
 }
 
 func TestLockoutWithoutSucceedCountsNoTries(t *testing.T) {
-	withLockout(t, "window: 15m", func(t *testing.T, s loginNodes) {
+	withLockout(t, "window: 15m, cleared_by_succeed: false", func(t *testing.T, s loginNodes) {
 		same(t, "right passwords", s.tryAtOnce(100), 100)
 	})
 }

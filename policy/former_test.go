@@ -75,7 +75,7 @@ version: 1
 allowances:
   try:
     tries: {kind: bucket, key: account, limit: 5, window: %[1]s, code: TRIES}
-    fails: {kind: lockout, key: account, limit: 5, window: %[1]s, code: FAILS}
+    fails: {kind: lockout, key: account, limit: 5, window: %[1]s, code: FAILS, cleared_by_succeed: false}
     once:  {kind: cooldown, key: account, window: %[1]s, code: ONCE}
     wait:  {kind: imposed, key: account, code: WAIT}
 `, window))
@@ -111,7 +111,8 @@ func TestRuleKindsShareNoBucket(t *testing.T) {
 		if kind == "cooldown" {
 			limit = ""
 		}
-		p := mustParse(t, "version: 1\nallowances: {try: {it: {kind: "+kind+", key: account, "+limit+"window: 1h, code: IT}}}\n")
+		p := mustParse(t, "version: 1\nallowances: {try: {it: {kind: "+kind+", key: account, "+limit+
+			"window: 1h, code: IT, cleared_by_succeed: false}}}\n")
 		o, _ := p.Operation("try")
 		plan, err := p.PlanOperation(testKeys, o, &policy.OperationRequest{Subject: policy.Subject{Account: "1"}})
 		if err != nil {

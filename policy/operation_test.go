@@ -23,7 +23,7 @@ allowances:
   verify:
     code: {kind: "bucket:codes", key: account, limit: 10, window: 15m, cleared_by_succeed: true}
     started: {kind: cooldown_start, key: ticket, window: 30s}
-    failures: {kind: lockout, key: ip, limit: 3, window: 1m}
+    failures: {kind: lockout, key: ip, limit: 3, window: 1m, cleared_by_succeed: false}
     issued: {kind: after_issue, key: ticket, window: 20s}
     by_account: {kind: imposed, key: account}
     by_phone: {kind: imposed, key: phone, scope: shared}

@@ -19,7 +19,7 @@ func TestVerdictIsThatOfTheNextOperation(t *testing.T) {
 version: 1
 allowances:
   log_in:
-    failures: {kind: lockout, key: account, limit: 2, window: 1s}
+    failures: {kind: lockout, key: account, limit: 2, window: 1s, cleared_by_succeed: false}
     tries:    {kind: quota, key: [account, params.org], limit: 4, window: 2s}
     pause:    {kind: cooldown, key: params.org, window: 100ms}`
 	steps := rapid.SliceOfN(rapid.SampledFrom([]string{"fail", "take", "take", "wait", "wait"}), 40, 40)
@@ -49,7 +49,8 @@ allowances:
 }
 
 func TestRulesCountTowardsTheMostLimits(t *testing.T) {
-	rules := "version: 1\nallowances: {log_in: {tries: {kind: lockout, key: account, limit: 1, window: 1h}}}\nbuckets:\n"
+	rules := "version: 1\n" +
+		"allowances: {log_in: {tries: {kind: lockout, key: account, limit: 1, window: 1h, cleared_by_succeed: false}}}\nbuckets:\n"
 	for i := range 200 {
 		rules += fmt.Sprintf("  b%d: {limit: 0, window: 1h, key: [account]}\n", i)
 	}

@@ -11,7 +11,8 @@ func TestRuleThatCountsWholeAddressesGetsAWarning(t *testing.T) {
 	const warning = `3: rule "log_in/failures" counts whole addresses, and one IPv6 client has billions; ` +
 		"write ip64, which is the same for IPv4"
 	for key, want := range map[string]string{"ip": warning, "[email, ip]": warning, "ip64": "", "subnet": ""} {
-		source := "version: 1\nallowances:\n  log_in: {failures: {kind: lockout, limit: 5, window: 15m, key: " + key + "}}"
+		source := "version: 1\nallowances:\n  log_in: {failures: {kind: lockout, limit: 5, window: 15m, cleared_by_succeed: true, key: " +
+			key + "}}"
 		_, warnings, err := file.Parse("limits.yaml", []byte(source))
 		var got string
 		for _, w := range warnings {

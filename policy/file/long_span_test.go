@@ -24,7 +24,7 @@ func TestLimitsOfADayOrMoreAreLong(t *testing.T) {
 		"buckets: {b: {limit: 5, window: 23h, block_for: 23h}}":                      "",
 		"buckets: {b: {limit: 5, window: 1m, flags: {PRO: unlimited}}}":              "",
 		"buckets: {b: {limit: 5, hold: 1d}}":                                         "",
-		"allowances: {o: {r: {kind: lockout, key: account, limit: 3, window: 15m}}}": "",
+		"allowances: {o: {r: {kind: bucket, key: account, limit: 30, window: 15m}}}": "",
 	} {
 		p, _, err := file.Parse("p.yaml", []byte("version: 1\n"+rules))
 		if err != nil {

@@ -27,7 +27,7 @@ func (r *reader) operations(v *value) {
 			continue
 		}
 		for _, v := range r.entries(e, "rule", "email: {kind: bucket, key: email, limit: 5, window: 15m}") {
-			if rule := r.operationRule(o, v); rule != nil {
+			if rule := r.operationRule(o, v, isCopy); rule != nil {
 				o.Rules = append(o.Rules, rule)
 				rules, values = append(rules, rule), append(values, v)
 			}
@@ -47,8 +47,8 @@ func (r *reader) operations(v *value) {
 	}
 }
 
-// operationRule reads one rule. It returns nil after an error.
-func (r *reader) operationRule(o *policy.Operation, v *value) *policy.OperationRule {
+// operationRule reads one rule. It returns nil after an error. isCopy is true in a copy of the built-in policy.
+func (r *reader) operationRule(o *policy.Operation, v *value, isCopy bool) *policy.OperationRule {
 	errors := len(r.errors)
 	label := o.Name + "/" + v.key
 	v.name = fmt.Sprintf("rule %.*q", maxQuoted, label)
@@ -82,6 +82,9 @@ func (r *reader) operationRule(o *policy.Operation, v *value) *policy.OperationR
 	}
 	r.ruleWindow(rule, v, f)
 	r.refusal(rule, v, f)
+	if rule.Kind == policy.LockoutRule && !isCopy {
+		r.requireClearing(v, f)
+	}
 	if r.buckets[label] != nil {
 		r.addError(v.line, "%s has the name of a bucket; rename one of them", v.name)
 	}
@@ -102,6 +105,15 @@ func (r *reader) operationRule(o *policy.Operation, v *value) *policy.OperationR
 		r.counters[rule.Counter] = rule
 	}
 	return rule
+}
+
+// requireClearing adds an error if a lockout lacks cleared_by_succeed. Neither value is a safe default, whatever the key is. With
+// false, any number of concurrent guesses pass. With true, a handler that never sends succeed has its right passwords refused.
+func (r *reader) requireClearing(v *value, f fields) {
+	if f["cleared_by_succeed"] == nil {
+		r.addError(v.line, "%s is a lockout without cleared_by_succeed; write cleared_by_succeed: true if your handler sends succeed "+
+			"after each right guess, or else cleared_by_succeed: false, which lets concurrent guesses pass", v.name)
+	}
 }
 
 // canShareCounter reports whether two rules have the same kind, key, limit and window.

@@ -78,6 +78,12 @@ func TestSchemaAndParserAgreeOnFiles(t *testing.T) {
 	for _, buckets := range []string{"[{a: 0}]", "{a: 1_000}", "[{a: -1}]", "[{a: many}]", "[{}]", "{}", "[{a: 50000000001}]"} {
 		sources = append(sources, "version: 1\nbuckets: {a: {limit: 1, window: 1s}}\nroutes: {ANY /: "+buckets+"}")
 	}
+	const global, byEmail = "global: {limit: 1, window: 1s}\n", "buckets: {a: {limit: 1, window: 1s, keyed_by: email}}\n"
+	for _, rest := range []string{"", global, byEmail, global + byEmail, global + "buckets: {a: {limit: 1, window: 1s}}"} {
+		for _, kind := range []string{"quota", "lockout", "'lockout:a'", "lockout, cleared_by_succeed: false"} {
+			sources = append(sources, "version: 1\nallowances: {o: {r: {key: email, limit: 5, window: 1m, kind: "+kind+"}}}\n"+rest)
+		}
+	}
 	schema := jsonschema.NewCompiler().MustCompile(schemaPath)
 	for _, source := range sources {
 		text, err := yamljson.Convert([]byte(source))

@@ -37,7 +37,7 @@ buckets:
   monthly: {limit: 15, period: month, key: [params.org, account], report: true}
   export:  {limit: 0, window: 1h, key: [account], flags: {PRO: 10}}
 routes: {"GET /:org": [{monthly: 10}], POST /export: [export]}
-allowances: {log_in: {tries: {kind: lockout, key: account, limit: 1, window: 15m}}}`
+allowances: {log_in: {tries: {kind: lockout, key: account, limit: 1, window: 15m, cleared_by_succeed: false}}}`
 	s := newShop(t, func(c *daemon.Config) { c.Policy = nodetest.ParsePolicy(t, rules) })
 	s.post("/v1/decide", `{"method":"GET","path":"/a","caller":{"account":"k"}}`)
 	s.nodes.Allowance("log_in", `{"action":"fail","subject":{"account":"locked"}}`)

@@ -16,6 +16,8 @@ import (
 // From 0.22 on, FILE.estimates has the units of keys for which a node had no room. That takes a full node, so each release
 // has a fourth set of files.
 
+// estimatesPolicy has the one edit that the manual demands of an earlier policy: its lockout states cleared_by_succeed. Releases 0.22 and
+// 0.23 wrote their files without that field, so the tests also show that the edit keeps the counts.
 const estimatesPolicy = `version: 1
 buckets:
   user: {limit: 8, window: 20h}
@@ -26,7 +28,7 @@ buckets:
   rolling: {limit: 9, rolling: 6h, key: [params.id]}
 allowances:
   quota: {r: {kind: quota, key: email, limit: 6, window: 5h}}
-  lockout: {r: {kind: lockout, key: email, limit: 4, window: 7h}}
+  lockout: {r: {kind: lockout, key: email, limit: 4, window: 7h, cleared_by_succeed: false}}
   cooldown: {r: {kind: cooldown, key: email, window: 8h}}
 `
 

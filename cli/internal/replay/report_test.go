@@ -26,7 +26,7 @@ func TestNamesWhatTheLogHasNotExamined(t *testing.T) {
 		other + "limit: 1, exempt: 192.0.2.1}}\nroutes: {GET /a: [seen, b]}":                  "b",
 		other + "limit: 1}}\nroutes: {GET /a: []}\nglobal: {limit: 9, window: 1m}":            "seen, b, global",
 		"buckets: {b: {limit: 1, hold: 1m}}\nroutes: {GET /a: [b]}":                           "b",
-		"allowances: {log_in: {failures: {kind: lockout, key: email, limit: 5, window: 1m}}}": "allowances.log_in",
+		"allowances: {log_in: {attempts: {kind: bucket, key: email, limit: 5, window: 15m}}}": "allowances.log_in",
 	} {
 		line := regexp.MustCompile(`Not examined: .*`).FindString(replay(t, options(t, rules), twoRequests).String())
 		same(t, rules+strings.TrimPrefix(line, "Not examined: "), rules+want)

@@ -16,7 +16,8 @@ import (
 
 // A visitor that closes its sending half ends the request's context, and can still read the answer.
 func TestVisitorThatClosesItsSendingHalfIsLockedOut(t *testing.T) {
-	node, stop := startNode(`{version: 1, allowances: {log_in: {failures: {kind: lockout, key: email, limit: 5, window: 15m}}}}`)
+	node, stop := startNode(`{version: 1, allowances: {log_in: {
+		failures: {kind: lockout, key: email, limit: 5, window: 15m, cleared_by_succeed: false}}}}`)
 	defer stop()
 	limits, err := weir.New(weir.Config{Nodes: []string{node}, WhenAway: weir.Failing, Timeout: time.Minute})
 	if err != nil {
