@@ -205,7 +205,7 @@ func inspectDecisions(body []byte, verdicts []Verdict) error {
 			return fmt.Errorf("decision %d is not what it begins with", i)
 		case len(d.Buckets) == 0:
 			return fmt.Errorf("decision %d has no buckets", i)
-		case !allowed && (d.Status != 429 || d.Headers["Retry-After"] == "" || d.Body == nil):
+		case !allowed && (d.Status < 400 || d.Headers["Retry-After"] == "" || d.Body == nil):
 			return fmt.Errorf("decision %d refuses without what a refusal needs", i)
 		}
 		refused := false

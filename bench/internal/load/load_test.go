@@ -106,6 +106,16 @@ func runAgainstCorrectServer(t *testing.T, spread Spread, batch int) (r *Result,
 	return r, admitted
 }
 
+// The README's month refuses with 402.
+func TestRefusalMayHaveAnyStatusOfAnError(t *testing.T) {
+	for status, isValid := range map[string]bool{"429": true, "402": true, "503": true, "200": false, "0": false} {
+		err := inspectDecisions([]byte(strings.Replace(refused, "429", status, 1)), make([]Verdict, 1))
+		if (err == nil) != isValid {
+			t.Errorf("status %s: %v", status, err)
+		}
+	}
+}
+
 func TestFaultyServersAreNotVerified(t *testing.T) {
 	var turn atomic.Int64
 	for name, answer := range map[string]func(*fasthttp.RequestCtx){
