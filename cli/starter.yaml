@@ -6,12 +6,12 @@ version: 1
 buckets:
   default: {limit: 600, window: 1m}
   login: {limit: 10, window: 1m, key: [ip64]}
-  # team: {limit: 10_000, period: day, key: [params.org], refund_on: [4xx, 5xx]}
+  # monthly: {limit: 10_000, period: month, key: [params.org], status: 402, refund_on: [4xx, 5xx]}
 
 routes:
   POST /login: [login]
   GET /health: [] # not limited
-  # GET /orgs/:org/reports: [default, team]
+  # GET /orgs/:org/reports: [default, monthly]
   "*": [default] # all other routes
 
 # One more limit for each caller, over all limited routes.

@@ -1,7 +1,7 @@
 version: 1
 buckets:
   user:    {limit: 100, window: 1m, flags: {PRO: 1000}}  # each caller, by plan
-  monthly: {limit: 5000, period: month, key: [params.org], report: true, refund_on: [4xx, 5xx]}
+  monthly: {limit: 5000, period: month, key: [params.org], status: 402, report: true, refund_on: [4xx, 5xx]}
   exports: {limit: 2, hold: 5m, key: [params.org]}       # concurrent requests
   resend:  {limit: 1, window: 30s}
 routes:

@@ -7,7 +7,7 @@ buckets:
   # Requests for a large model state that condition. These two numbers are made up.
   large:    {limit: 30_000, window: 1m, key: [params.org, params.model], counts: costs.tokens, flags: {TIER5: 30_000_000}}
   project:  {limit: 60_000, window: 1m, key: [params.org, params.project], counts: costs.tokens, optional: true}
-  # Without x-should-retry, OpenAI's SDK for Node would sleep for Retry-After, which can be weeks.
+  # Without x-should-retry, OpenAI's SDK for Node would try three times before it reports a spent budget.
   spend:    {limit: 10_000, period: month, key: [params.org], counts: costs.cents, flags: {TIER5: 20_000_000},
              refusal: {headers: {x-should-retry: "false"}}}
   ingest:   {limit: 300, window: 1m, key: [params.store]}

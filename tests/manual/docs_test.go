@@ -3,6 +3,7 @@ package manual
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -189,6 +190,27 @@ func TestExamplesOfTheReadmeWork(t *testing.T) {
 		compareShortened(t, strings.TrimSpace(answer), strings.ReplaceAll(shown, "\n ", ""))
 	}
 	compareWithCommand(t, c, nodetest.Block(t, readme, "why"))
+}
+
+// After a 429, curl --retry and many libraries would sleep until the month ends.
+func TestSpentMonthOfTheFirstPoliciesAnswers402(t *testing.T) {
+	t.Parallel()
+	starter := strings.ReplaceAll(nodetest.ReadFile(t, "../../cli/starter.yaml"), "\n  # ", "\n  ")
+	for _, first := range []struct{ name, policy, path, rateLimit string }{
+		{"the README", nodetest.Block(t, readme, "limits.yaml"), "/orgs/acme/search", "user"},
+		{"policy init", starter, "/orgs/acme/reports", "default"},
+	} {
+		c := oneBy(t, first.policy)
+		refusal := func(account, limits string) string {
+			d := nodetest.Parse[nodetest.Decision](t, c.Decide(
+				`{"method":"GET","path":"`+first.path+`","caller":{"account":"`+account+`"},"limits":{`+limits+`}}`))
+			return fmt.Sprint(d.Status, " ", d.Headers["Retry-After"])
+		}
+		onePerMinute := `"` + first.rateLimit + `":1`
+		refusal("ann", onePerMinute)
+		same(t, first.name+": the rate limit", refusal("ann", onePerMinute), "429 60")
+		same(t, first.name+": the month", refusal("bob", `"monthly":1`), "402 2678400")
+	}
 }
 
 // compareShortened checks an output against a page's version of it, in which … stands for any text.
