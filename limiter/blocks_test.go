@@ -72,7 +72,8 @@ buckets:
 
 func TestBlockedAddressCannotGuessPasswords(t *testing.T) {
 	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
-		s.Edit("version: 1\nallowances: {log_in: {failures: {kind: lockout, key: email, limit: 2, window: 15m, cleared_by_succeed: false}}}")
+		s.Edit("version: 1\n" +
+			"allowances: {log_in: {failures: {kind: lockout, key: email, limit: 2, window: 15m, cleared_by_succeed: false}}}")
 		ask := func(action string, subject policy.Subject) string {
 			d, err := s.Next().Operate(t.Context(), "log_in", &policy.OperationRequest{Action: action, Subject: subject})
 			return fmt.Sprintf("%d %s %v %v", d.Status, d.Reason, d.Headers[:min(len(d.Headers), 1)], err)

@@ -62,7 +62,8 @@ func fileOf(p model.Policy) string {
 	for _, o := range p.Operations {
 		fmt.Fprintf(&allowances, "  %s:\n", o.Name)
 		for _, r := range o.Rules {
-			fmt.Fprintf(&allowances, "    %s: {kind: quota, key: %[1]s, limit: %d, window: %s, code: %s}\n", r.Name, r.Limit, r.Window, r.Code)
+			const rule = "    %s: {kind: quota, key: %[1]s, limit: %d, window: %s, code: %s}\n"
+			fmt.Fprintf(&allowances, rule, r.Name, r.Limit, r.Window, r.Code)
 		}
 	}
 	text := "version: 1\n" + top.String() + section("buckets", &buckets) + section("routes", &routes) + section("allowances", &allowances)
