@@ -57,9 +57,8 @@ func (a Action) concerns(rule *OperationRule) bool {
 type OperationPlan struct {
 	Namespace *Namespace // Namespace is the namespace whose settings apply.
 
-	Action  Action
-	Checks  []RuleCheck // Checks is in the order of the rules. If it is empty, the request is allowed.
-	InOrder bool        // InOrder is that of the [Operation].
+	Action Action
+	Checks []RuleCheck // Checks is in the order of the rules. If it is empty, the request is allowed.
 	// SlowMode is true if the operation has a cooldown whose length each request brings. A peek's answer describes it.
 	SlowMode bool
 	Bypass   bool   // Bypass is true if the caller is exempt from slow mode.
@@ -112,7 +111,6 @@ func (p *Policy) PlanOperation(keys Keys, o *Operation, req *OperationRequest) (
 		Lack:      planner.lack,
 		Action:    action,
 		Checks:    checks,
-		InOrder:   o.InOrder,
 		SlowMode:  slices.ContainsFunc(o.Rules, func(rule *OperationRule) bool { return rule.SlowMode }),
 		Bypass:    req.Subject.Bypass,
 		Path:      req.Subject.Path,

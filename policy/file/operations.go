@@ -19,15 +19,14 @@ const windowOfRequest = "interval"
 func (r *reader) operations(v *value) {
 	var rules []*policy.OperationRule
 	var values []*value // values has the file's value for each rule.
-	isCopy := r.isCopyOfBuiltIn()
 	for _, e := range r.entries(v, "operation", "login: {email: {kind: bucket, key: email, limit: 5, window: 15m}}") {
-		o := &policy.Operation{Name: e.key, InOrder: isCopy}
+		o := &policy.Operation{Name: e.key}
 		if n := len(e.values); e.kind == mapping && (n == 0 || n > maxRules) {
 			r.addError(e.line, "%s has %d rules; write 1 to %d", e.name, n, maxRules)
 			continue
 		}
 		for _, v := range r.entries(e, "rule", "email: {kind: bucket, key: email, limit: 5, window: 15m}") {
-			if rule := r.operationRule(o, v, isCopy); rule != nil {
+			if rule := r.operationRule(o, v); rule != nil {
 				o.Rules = append(o.Rules, rule)
 				rules, values = append(rules, rule), append(values, v)
 			}
@@ -47,8 +46,8 @@ func (r *reader) operations(v *value) {
 	}
 }
 
-// operationRule reads one rule. It returns nil after an error. isCopy is true in a copy of the built-in policy.
-func (r *reader) operationRule(o *policy.Operation, v *value, isCopy bool) *policy.OperationRule {
+// operationRule reads one rule. It returns nil after an error.
+func (r *reader) operationRule(o *policy.Operation, v *value) *policy.OperationRule {
 	errors := len(r.errors)
 	label := o.Name + "/" + v.key
 	v.name = fmt.Sprintf("rule %.*q", maxQuoted, label)
@@ -82,7 +81,7 @@ func (r *reader) operationRule(o *policy.Operation, v *value, isCopy bool) *poli
 	}
 	r.ruleWindow(rule, v, f)
 	r.refusal(rule, v, f)
-	if rule.Kind == policy.LockoutRule && !isCopy {
+	if rule.Kind == policy.LockoutRule && !r.policy.IsChat {
 		r.requireClearing(v, f)
 	}
 	if r.buckets[label] != nil {
