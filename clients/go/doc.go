@@ -132,10 +132,9 @@
 //
 // # Preflights
 //
-// A browser's preflight request that reaches the middleware might go on to a handler. So it counts
-// by the visitor's address, under the policy's OPTIONS route or "*". It passes uncounted if the
-// policy has no such route, or if a key of that route needs an account or a param. An OPTIONS
-// request with a body, with an account or without Origin is no preflight.
+// A preflight that reaches the middleware might go on to a handler, so it counts by address. It skips the quotas with report, and
+// the buckets whose key it lacks. With Authorization or Cookie it is billed, but passes uncounted if it lacks a key. A preflight
+// needs no route in the policy. An OPTIONS request with a body, with an account or without Origin is no preflight.
 //
 // # Several limits on one request
 //
