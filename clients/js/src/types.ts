@@ -69,7 +69,7 @@ export interface Details {
   mode?: "all";
   /** Whether the caller obeys a `delay`, so that it may line up in windows with `wait`. The middleware and `Client.wait` set it. */
   can_wait?: boolean;
-  /** Marks a CORS preflight. Without an account, it skips the buckets for whose keys it lacks a value, and then also the reported ones. */
+  /** Marks a CORS preflight. Without an account, it skips the quotas with `report`, and the buckets whose key it lacks. */
   preflight?: boolean;
   /** For operators: in reported buckets, a take without flags and limits has those that were last used. */
   known?: boolean;

@@ -171,3 +171,15 @@ for (const [name, whole] of [...wholeExpresses, ["Hono", wholeHono] as const]) {
     }
   });
 }
+
+for (const [name, express] of expresses) {
+  test(`${name}: two limits share the permit of a preflight, and other requests lack the field`, async (t) => {
+    const { weir, sent } = recorder();
+    const limit = limiter(weir);
+    const port = await serve(t, express().use(limit()).use(limit()).use(end));
+    const headers = { Origin: "https://app.example", "Access-Control-Request-Method": "POST" };
+    for (const method of ["OPTIONS", "POST"]) await fetch(`http://127.0.0.1:${port}/a`, { method, headers });
+    const marks = sent.map(({ preflight }) => preflight);
+    assert.deepEqual(marks, [true, undefined]);
+  });
+}

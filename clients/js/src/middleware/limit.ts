@@ -216,6 +216,7 @@ async function describe<Context>(options: LimitOptions<Context, AnyId>, context:
   let caller = await callerOf(await options.caller?.(context));
   if (callerOfDetails) caller = { ...(await callerOf(callerOfDetails)), ...present(caller) };
   const further = options.params ? await paramTexts(present(await options.params(context))) : undefined;
+  if (info.preflight && !caller?.account && !hasCredentials(info)) Object.assign(details, { preflight: true });
   const requestFor = async (target: Match | Location | BucketList): Promise<ApiRequest> => {
     // Spreads cost more CPU time than this literal. JSON omits undefined fields.
     const request = {
@@ -229,6 +230,11 @@ async function describe<Context>(options: LimitOptions<Context, AnyId>, context:
     return Object.assign(request, fieldsOf(target), details, sender) as ApiRequest;
   };
   return { wanted, requestFor };
+}
+
+/** Reports whether a request has a header that no browser sends with a preflight, and with which a customer could get work done. */
+function hasCredentials({ header }: RequestInfo): boolean {
+  return header("authorization") != null || header("cookie") != null;
 }
 
 /** Returns the fields by which a request names its target. */
