@@ -53,6 +53,7 @@ class Request(Details, total=False):
     hold: str
     reserved_at: str
     can_wait: bool
+    preflight: bool
     undo: Sequence[str]
     receipts: Sequence[str]
 

@@ -7,7 +7,7 @@ from typing import Any
 from wsgiref.types import StartResponse, WSGIApplication, WSGIEnvironment
 
 from ._client import Client
-from ._middleware import Params, check_functions, further_headers, is_preflight, refusal
+from ._middleware import Params, cgi_header, check_functions, further_headers, is_preflight, refusal
 from ._middleware._cors import Cors, cors_headers, django_cors, flask_cors
 from ._middleware._forms import COUNTED, has_extension, warn_if_counted, warn_if_flask_serves
 from ._middleware._gate import Gate
@@ -87,7 +87,7 @@ class WeirMiddleware:
 
     def _serve(self, outcome: Outcome, environ: WSGIEnvironment, start_response: StartResponse) -> Iterable[bytes]:
         method = environ["REQUEST_METHOD"]
-        if preflight := method == "OPTIONS" and is_preflight(method, lambda name: _header(environ, name)):
+        if preflight := method == "OPTIONS" and is_preflight(method, lambda name: cgi_header(environ, name)):
             headers = cors_headers(self._cors, environ)
             if any(name.lower() == "access-control-allow-origin" for name, _ in headers):
                 start_response("204 No Content", headers)
@@ -136,8 +136,3 @@ class WeirMiddleware:
             return start_response(status, headers, exc_info)
 
         return self.app(environ, start)
-
-
-def _header(environ: WSGIEnvironment, name: str) -> str | None:
-    key = name.upper().replace("-", "_")
-    return environ.get(key if key == "CONTENT_LENGTH" else f"HTTP_{key}")
