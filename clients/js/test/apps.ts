@@ -88,7 +88,8 @@ function honoApp(form: typeof matchedRoutes | undefined, onNode: boolean, { weir
   };
   const ok = (c: Context) => (ran() ? c.text("ok") : fail());
   app.on("GET", ["/quick", "/noticed", "/items/:id"], ok).on("POST", ["/login", "/paid"], ok);
-  for (const path of ["/any/named", "/any/paid", "/any/*"]) app.all(path, ok); // matchedRoutes knows only these patterns
+  // matchedRoutes knows only these patterns.
+  for (const path of ["named", "paid", "orgs/:org", "both/:org", "held/:org", "*"]) app.all(`/any/${path}`, ok);
   app.get("/empty", (c) => (ran() ? c.body(null, 204) : fail()));
   app.get("/broken", (_) => {
     ran();
