@@ -132,7 +132,24 @@ public final class WeirFilter extends HttpFilter {
     if (language != null) {
       take.addProperty("accept_language", language.substring(0, Math.min(language.length(), MAX_LANGUAGE_CHARS)));
     }
+    if (account == null && isPreflight(request)) {
+      take.addProperty("preflight", true);
+    }
     return take;
+  }
+
+  /**
+   * Reports whether a browser could have sent the request as a CORS preflight, which skips reported quotas. A browser sends no body
+   * or credentials, with which a handler that ignores the method would do its work.
+   */
+  private static boolean isPreflight(HttpServletRequest request) {
+    if (!request.getMethod().equals("OPTIONS")) {
+      return false;
+    }
+    boolean asksForAccess = request.getHeader("Origin") != null && request.getHeader("Access-Control-Request-Method") != null;
+    boolean hasBody = request.getContentLengthLong() > 0 || request.getHeader("Transfer-Encoding") != null;
+    boolean hasCredentials = request.getHeader("Authorization") != null || request.getHeader("Cookie") != null;
+    return asksForAccess && !hasBody && !hasCredentials;
   }
 
   private void fallBack(HttpServletRequest request, HttpServletResponse response, FilterChain chain)

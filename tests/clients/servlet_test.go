@@ -35,6 +35,9 @@ buckets:
   quota: {limit: 1, period: month, refund_on: [302, 5xx]}
   calls: {limit: 5, period: month, refund_on: [200, 5xx]}
   orgs: {limit: 100, period: month, refund_on: [401, 403, 5xx]}
+  billed: {limit: 2, period: month, key: [params.org], report: true}
+  signup: {limit: 1, window: 1d}
+  tries: {limit: 1, window: 1d, refund_on: [200]}
 response: {headers: {X-Left: "{remaining}"}}
 routes:
   DELETE /one/:kind: [orgs]
@@ -44,6 +47,9 @@ routes:
   GET /parked: [two]
   GET /one/:kind: [one]
   GET /finish: []
+  ANY /orgs/:org: [billed]
+  ANY /signup/:org: [signup, billed]
+  ANY /held/:org: [one, tries, billed]
 `
 )
 
@@ -135,6 +141,33 @@ func TestServletFilter(t *testing.T) {
 		}
 		same(t, "deadlines", api.statuses(t, "PUT /one/broken Grpc-Timeout:1n", "PUT /one/timeout Connect-Timeout-Ms:1"), "500 500")
 		same(t, "after five counted requests", api.statuses(t, "PUT /one/plain"), "429")
+	})
+
+	const origin, asks = " Origin:https://app.example", " Access-Control-Request-Method:PUT"
+	preflight := func(path string) string { return "OPTIONS " + path + origin + asks }
+
+	t.Run("a preflight skips only the reported quota", func(t *testing.T) {
+		ask, call := preflight("/orgs/acme"), "PUT /orgs/acme"
+		same(t, "a browser's calls", api.statuses(t, ask, call, ask, call, ask, call), "200 200 200 200 200 429")
+		same(t, "a limit without report", api.statuses(t, preflight("/signup/new"), preflight("/signup/new")), "200 429")
+		held := preflight("/held/acme")
+		same(t, "a slot and a refund", api.statuses(t, held, held, held), "200 200 200")
+	})
+
+	t.Run("a request that no browser sends as a preflight is billed", func(t *testing.T) {
+		const path = "/orgs/spent"
+		same(t, "the quota", api.statuses(t, "PUT "+path, "PUT "+path), "200 200")
+		for _, line := range []string{
+			preflight(path) + " Authorization:k", preflight(path) + " Cookie:session=k",
+			"OPTIONS " + path + origin, "OPTIONS " + path + asks, "PUT " + path + origin + asks,
+		} {
+			same(t, line, api.statuses(t, line), "429")
+		}
+		// The client sends the second body in chunks, because it does not know its length.
+		for _, body := range []io.Reader{strings.NewReader("work"), io.MultiReader(strings.NewReader("work"))} {
+			status, _ := nodetest.ReadAnswer(api.sendBody(t, preflight(path), body), nil)
+			same(t, "with a body", fmt.Sprint(status), "429")
+		}
 	})
 
 	t.Run("logs why it cannot use a node", func(t *testing.T) {
@@ -272,17 +305,23 @@ func servletJars(t *testing.T, pom string) string {
 	return jars
 }
 
-// send makes a request such as "GET /path" or "GET /path Header:value". It has a connection of its own, so it does not wait
-// for the server's thread of the request before.
+// send makes a request such as "GET /path" or "GET /path Header:value Other:value". It has a connection of its own, so it does not
+// wait for the server's thread of the request before.
 func (api servletAPI) send(t *testing.T, line string) *http.Response {
 	t.Helper()
+	return api.sendBody(t, line, nil)
+}
+
+func (api servletAPI) sendBody(t *testing.T, line string, body io.Reader) *http.Response {
+	t.Helper()
 	method, path, _ := strings.Cut(line, " ")
-	path, header, _ := strings.Cut(path, " ")
-	request, err := http.NewRequestWithContext(t.Context(), method, string(api)+path, nil)
+	path, headers, _ := strings.Cut(path, " ")
+	request, err := http.NewRequestWithContext(t.Context(), method, string(api)+path, body)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if name, value, ok := strings.Cut(header, ":"); ok {
+	for header := range strings.FieldsSeq(headers) {
+		name, value, _ := strings.Cut(header, ":")
 		request.Header.Set(name, value)
 	}
 	transport := &http.Transport{}
