@@ -41,6 +41,33 @@ func BenchmarkPlan(b *testing.B) {
 	}
 }
 
+// BenchmarkPlanWithoutMode has routes for which weir chooses the order and the mode.
+func BenchmarkPlanWithoutMode(b *testing.B) {
+	p, _, err := file.Parse("limits.yaml", []byte(`version: 1
+buckets:
+  abuse:   {limit: 600, window: 10m, block_for: 1h}
+  user:    {limit: 20, window: 1s}
+  hourly:  {limit: 900, window: 1h}
+  monthly: {limit: 5000, period: month, key: [params.org], report: true}
+routes: {GET /one: [user], GET /two: [user, monthly], GET /four: [monthly, abuse, hourly, user]}`))
+	if err != nil {
+		b.Fatal(err)
+	}
+	for _, name := range []string{"one", "two", "four"} {
+		b.Run(name, func(b *testing.B) {
+			var plan policy.Plan
+			request := policy.Request{Route: "GET /" + name, Params: map[string]string{"org": "acme"}, Caller: policy.Caller{Account: "1001"}}
+			b.ReportAllocs()
+			for b.Loop() {
+				plan.Reset()
+				if err := p.Plan(&plan, testKeys, &request, direct); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+	}
+}
+
 // BenchmarkPlanPath includes the path that takes the longest.
 func BenchmarkPlanPath(b *testing.B) {
 	p, err := file.Default()
