@@ -20,17 +20,20 @@ var forwardAuthQuery = query.New("forward-auth",
 	query.Codec[server.Copy]{Encode: server.Copy.Encode, Decode: server.DecodeCopy},
 	query.JSON[*server.Answer](jsontext.AllowInvalidUTF8(true)))
 
-// relay answers a proxy's call for a namespace that is unavailable on this node. It asks one member at a time, because a member
-// that has the file counts the request. If none has it, the answer is the problem.
+// relay answers a proxy's call for a namespace that is unavailable on this node. It asks one member at a time, and waits for
+// it to the end, because a member that has the file counts the request. If none has it, the answer is the problem.
 func (f *Front) relay(r *server.Request, p *server.Problem, refusalStatus string) server.Answer {
 	members := f.config.Cluster
 	ctx, cancel := context.WithTimeout(r.Context, members.QueryTimeout())
 	defer cancel()
 	mustAskItself := false // mustAskItself is true if the proxy could find the file at a member that takes no relayed calls.
-	for _, m := range f.limiter.Engine().LivingDissenters() {
-		answer, err := forwardAuthQuery.Ask(ctx, members.SenderTo(m.Name), r.Copy())
+	for _, name := range f.relayTargets() {
+		answer, err := forwardAuthQuery.Ask(ctx, members.PatientSenderTo(name), r.Copy())
 		if answer != nil && err == nil {
 			return *answer
+		}
+		if errors.Is(err, rpc.CodeTimeout) { // The member may still count the request.
+			break
 		}
 		if errors.Is(err, rpc.CodeInvalid) { // Release 0.23 lacks the query.
 			mustAskItself = true
@@ -40,6 +43,19 @@ func (f *Front) relay(r *server.Request, p *server.Problem, refusalStatus string
 		p.Status = http.StatusBadGateway
 	}
 	return askAnotherNode(r, p)
+}
+
+// relayTargets returns the members that may have a file which this node lacks. The silent and slow ones come last.
+func (f *Front) relayTargets() []string {
+	var quick, slow []string
+	for _, m := range f.limiter.Engine().LivingDissenters() {
+		if f.config.Cluster.Circuit(m.Name) {
+			slow = append(slow, m.Name)
+		} else {
+			quick = append(quick, m.Name)
+		}
+	}
+	return append(quick, slow...)
 }
 
 // answerRelayed answers forwardAuthQuery. It never relays the call again.

@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"weir/httpfront/internal/server"
 	"weir/ring"
@@ -57,6 +59,35 @@ func TestNodeRelaysAProxysCallToOneMemberThatHasTheFile(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRelayWaitsForAStalledMemberAndAsksNoSecondOne(t *testing.T) {
+	for stall, want := range map[time.Duration]string{500 * time.Millisecond: "200", 2 * time.Second: "502"} {
+		virtually(t, func(t *testing.T, w *world) {
+			withWiki := applications.With("wiki", wikiFile("0.0.0.0/0"))
+			nodes := startWithFolders(w, applications, withWiki, withWiki)
+			var asked atomic.Int64
+			for _, n := range nodes[1:] {
+				forwardAuthQuery.Handle(n.Cluster, func(context.Context, server.Copy) (*server.Answer, error) {
+					asked.Add(1)
+					time.Sleep(stall)
+					return &server.Answer{Status: 200}, nil
+				})
+			}
+			same(t, "the answer after "+stall.String(), askAboutWiki(nodes[0], "GET", "?refusal=403", "a"), want)
+			time.Sleep(stall)
+			same(t, "the members that were asked", asked.Load(), 1)
+		})
+	}
+}
+
+func TestRelayPassesOverASilentMember(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		nodes := startWithFolders(w, applications, applications, applications.With("wiki", wikiFile("0.0.0.0/0")))
+		w.Net.Isolate("n2")
+		time.Sleep(2 * time.Second)
+		same(t, "the answer", askAboutWiki(nodes[0], "GET", "?refusal=403", "a"), "200 1")
+	})
 }
 
 func TestRelayedCallIsTrustedNoMoreThanItsProxy(t *testing.T) {
