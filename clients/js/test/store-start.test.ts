@@ -58,13 +58,14 @@ for (const [name, create, remedy] of [
     await assert.rejects(create(options, 5), sharingError("100 in 60000 ms and 5 in 60000 ms", remedy));
   });
 
-  test(`${name}: equal limits, prefixes and other namespaces start`, async () => {
+  test(`${name}: equal limits, prefixes, other namespaces and other tokens start`, async () => {
     const options = newCluster();
     await create(options, 100);
     await create(options, 100);
     await create({ ...options, prefix: "login" }, 5);
     await create({ ...options, prefix: "login" }, 6);
     await create(newCluster(), 5);
+    await create({ ...options, token: "of-another-namespace" }, 7);
   });
 
   if (create === withFlexible) continue;
@@ -82,6 +83,14 @@ test("rate-limiter-flexible: another duration stops the start, because it joins 
   await withFlexible(options, 5);
   const error = sharingError("5 in 60000 ms and 5 in 120000 ms", "give each limiter its own keyPrefix");
   await assert.rejects(withFlexible(options, 5, 2 * minute), error);
+});
+
+test("limiters with keys of their own start", async () => {
+  const options = newCluster();
+  rateLimit({ store: new WeirStore(options), limit: 100 });
+  rateLimit({ store: new WeirStore(options), limit: 5, keyGenerator: ({ path }) => `login:${path}` });
+  await fastify().register(fastifyRateLimit, { store: weirStore(options), max: 100, keyGenerator: ({ ip }) => `search:${ip}` });
+  await fastify().register(fastifyRateLimit, { store: weirStore(options), max: 5, keyGenerator: ({ ip }) => `login:${ip}` });
 });
 
 test("the default prefixes of different libraries start together", async () => {

@@ -11,6 +11,15 @@ type Hit = { limiter: object; limit: string };
 const maxCounts = 1000;
 const maxNameLength = 512;
 
+/** The settings of a limiter without a prefix. */
+interface Claim extends Omit<Counter, "name"> {
+  limit: unknown;
+  /** Limiters with different tokens may count in different namespaces. */
+  token: string | undefined;
+  /** Limiters whose functions have different source texts may count different keys. */
+  keyGenerator?: unknown;
+}
+
 const recent = new Map<string, Hit>();
 
 /**
@@ -42,10 +51,10 @@ export class SharingWatch {
   }
 
   /** Notes a new limiter without a prefix. It throws a TypeError if an earlier one has another limit for the same counts. */
-  claim({ window, joins }: Omit<Counter, "name">, limit: unknown, remedy = this.#remedy): void {
+  claim({ window, joins, limit, token, keyGenerator }: Claim, remedy = this.#remedy): void {
     const isComputed = typeof limit === "function";
     if (!claims || isComputed) return;
-    const count = this.#identify({ name: this.#prefix, window, joins });
+    const count = JSON.stringify([this.#identify({ name: this.#prefix, window, joins }), token, String(keyGenerator)]);
     const earlier = claims.get(count);
     const own = describeLimit(limit, window);
     claims.set(count, own); // a hot reload that has changed the limit succeeds at its second try
