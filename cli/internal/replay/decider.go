@@ -103,6 +103,7 @@ func (d *decider) plan(p *plannedEntry, e *entry) {
 
 func (d *decider) request(e *entry) policy.Request {
 	r := policy.Request{Params: e.params, Caller: policy.Caller{Account: e.account, IP: e.client(d.policy.ClientIP.TrustedHops)}}
+	r.Preflight = e.method == "OPTIONS" // A log shows no more of a request than forward auth does.
 	for name, cost := range e.costs {
 		if name == "" {
 			r.Cost = &cost

@@ -78,6 +78,15 @@ func TestEncodingDoesNotChangeTheReport(t *testing.T) {
 	}
 }
 
+func TestPreflightsSkipOnlyReportedQuotas(t *testing.T) {
+	calls := lines("::1", "/acme", 0, 1, 2)
+	log := strings.ReplaceAll(calls, "GET", "OPTIONS") + calls
+	for report, want := range map[string]string{"true": "0", "false": "3"} {
+		opts := options(t, "buckets: {b: {limit: 3, period: month, key: [params.org], report: "+report+"}}\nroutes: {ANY /:org: [b]}")
+		same(t, replay(t, opts, log).Refused, want)
+	}
+}
+
 func TestUnreadableLinesAreCounted(t *testing.T) {
 	good, long := lines("::1", "/", 0), strings.Repeat("x", 3*maxLine)
 	r := replay(t, oneBucket(t, "limit: 1, window: 10s"), good+"\n"+long+good+good+long, strings.Repeat("?\n", 9)+good)
