@@ -11,6 +11,7 @@ import (
 
 const (
 	openToStrangers = "key: [params.org], refund_on: [4xx, 5xx]"
+	shadowBill      = openToStrangers + ", enforce: false, report: true"
 	cannotRefund    = `forward auth cannot refund a 4xx, so a stranger could spend a customer's "monthly" on "GET /orgs/:org"; ` +
 		"let your proxy check membership before it asks weir, and remove the 4xx from refund_on; " +
 		"or use weir proxy or the middleware, on nodes without --forward-auth"
@@ -28,12 +29,14 @@ func TestForwardAuthRefusesAQuotaThatOnlyARefundProtects(t *testing.T) {
 	effort.Long(t)
 	t.Parallel()
 	const free = "127.0.0.1:0"
-	for _, fields := range []string{openToStrangers, "key: [route, params.org], refund_on: 403"} {
+	for _, fields := range []string{openToStrangers, "key: [route, params.org], refund_on: 403", shadowBill} {
 		expectRefusal(t, "--policy: "+cannotRefund, "--policy", fileOfMonthWith(t, fields), "--forward-auth", "--in-memory",
 			"--http", free, "--admin", free, "--gossip", free, "--rpc", free)
 	}
 	open(t, atFreePorts, "--policy", fileOfMonthWith(t, openToStrangers), "--in-memory")
-	for _, fields := range []string{"key: [params.org, caller], refund_on: 4xx", "key: [params.team], refund_on: 4xx"} {
+	for _, fields := range []string{
+		"key: [params.org, caller], refund_on: 4xx", "key: [params.team], refund_on: 4xx", openToStrangers + ", enforce: false",
+	} {
 		open(t, atFreePorts, "--policy", fileOfMonthWith(t, fields), "--forward-auth", "--in-memory")
 	}
 
@@ -49,8 +52,8 @@ func TestForwardAuthRefusesAQuotaThatOnlyARefundProtects(t *testing.T) {
 func TestForwardAuthRefusesOnlyThatFileOfAFolder(t *testing.T) {
 	effort.Long(t)
 	t.Parallel()
-	dir := folderWith(t, map[string]string{"default.yaml": "", "blog.yaml": monthWith("refund_on: 4xx"), "shop.yaml": monthWith(openToStrangers)})
-	n, _ := open(t, atFreePorts, "--policy", dir, "--forward-auth", "--in-memory")
+	files := map[string]string{"default.yaml": "", "blog.yaml": monthWith("refund_on: 4xx"), "shop.yaml": monthWith(openToStrangers)}
+	n, _ := open(t, atFreePorts, "--policy", folderWith(t, files), "--forward-auth", "--in-memory")
 	isUnavailable := map[string]bool{}
 	for ns := range n.Limiter().Policy().Namespaces() {
 		isUnavailable[ns.Name] = ns.Unavailable

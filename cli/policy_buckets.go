@@ -31,16 +31,18 @@ func writeBuckets(w io.Writer, p *policy.Policy) error {
 }
 
 // routesThatCountRefusals returns the routes on which each bucket counts a request that another bucket refuses. It plans each
-// route's requests with and without an account, and with all conditions and with none.
+// route's requests with and without an account, and with various conditions.
 func routesThatCountRefusals(p *policy.Policy) map[*policy.Bucket][]string {
 	routes := make(map[*policy.Bucket][]string)
 	for ns := range p.Namespaces() {
 		for _, route := range ns.AllRoutes() {
 			req := fullRequest(ns, route)
 			req.CanWait = false // A request that waits spends nothing, but not every caller can wait.
-			plans := plansOf(p, req)
-			req.When = nil
-			for _, plan := range append(plans, plansOf(p, req)...) {
+			var plans []*policy.Plan
+			for _, req.When = range choicesOf(req.When) {
+				plans = append(plans, plansOf(p, req)...)
+			}
+			for _, plan := range plans {
 				for i, b := range plan.Buckets {
 					if plan.CountsRefusal(i) {
 						routes[b] = append(routes[b], string(ns.AppendPrefix(nil))+route.Name)
@@ -50,6 +52,17 @@ func routesThatCountRefusals(p *policy.Policy) map[*policy.Bucket][]string {
 		}
 	}
 	return routes
+}
+
+// choicesOf returns all conditions, none, and each one or two of them. Two suffice for a bucket and the one that refuses after it.
+func choicesOf(conditions []string) [][]string {
+	choices := [][]string{conditions, nil}
+	for i, first := range conditions {
+		for _, second := range conditions[i:] {
+			choices = append(choices, []string{first, second})
+		}
+	}
+	return choices
 }
 
 // describeKey lists the values of which each combination has its own count.
@@ -79,9 +92,9 @@ func describeKey(b *policy.Bucket) string {
 func describeFullNode(p *policy.Policy, b *policy.Bucket) string {
 	const uncounted = "pass uncounted"
 	switch {
-	case p.OnFull == shard.Refuse:
+	case p.OnFull == shard.Refuse && !b.Shadow:
 		return "are refused"
-	case p.OnFull == shard.Admit:
+	case p.OnFull != shard.Approximate:
 		return uncounted
 	case b.Rule.Traits().Tickets:
 		return "get slots from a reserve"

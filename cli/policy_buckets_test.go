@@ -77,6 +77,21 @@ shop/user | ip | optional | %[1]s | no route
 	}
 }
 
+func TestCheckOfOneFileKnowsConditionsAndTheClustersSetting(t *testing.T) {
+	files := map[string]string{"default.yaml": "on_full: refuse", "shop.yaml": `buckets:
+  user:   {limit: 100, window: 1m, key: [ip]}
+  hourly: {limit: 100, window: 1h, key: [ip]}
+  burst:  {limit: 5, window: 1m, key: [ip]}
+  trial:  {limit: 5, window: 1h, key: [ip], enforce: false}
+routes: {GET /: ["user?a", "hourly?b", "burst?c", trial]}`}
+	same(t, "rows", checkBuckets(t, "shop.yaml", files), `
+user | ip | optional | are refused | "GET /"
+hourly | ip | optional | are refused | no route
+burst | ip | optional | are refused | no route
+trial | ip | optional | pass uncounted | no route
+`)
+}
+
 func TestManualShowsWhatCheckSaysOfBuckets(t *testing.T) {
 	_, blocks := nodetest.ReadPage(t, "../docs/routes.md")
 	at := slices.IndexFunc(blocks, func(b nodetest.CodeBlock) bool { return b.Language == "console" })

@@ -56,13 +56,12 @@ func TestRefusalsCountOnlyInTheCallersOwnShortLimits(t *testing.T) {
 		"period: month, block_for: 1h":                       spared,
 		"period: month, report: true, enforce: false":        spared,
 		"window: 1m, refund_on: 5xx, enforce: false":         spared,
-		"window: 1h, enforce: false":                         spared,
 
 		"window: 1m":                             spent,
 		"period: minute":                         spent,
 		"fixed: 1m, key: [ip64]":                 spent,
 		"window: 1m, key: [params.org, account]": spent,
-		"window: 1m, enforce: false":             spent,
+		"window: 1h, enforce: false":             spent,
 		"window: 1d, block_for: 1h":              spent,
 	} {
 		rules := `buckets: {first: {limit: 100, ` + fields + `}, burst: {limit: 5, window: 1s}}

@@ -142,7 +142,7 @@ func TestNodeKeepsItsPolicyWhileTheFolderIsAway(t *testing.T) {
 
 func TestNodeStartsWithABrokenFileAndHasItsFaultAtOnce(t *testing.T) {
 	t.Parallel()
-	const fault = refusedAPart + "DIR/shop.yaml:1: version is 2; write version: 1 (its namespace answers 503 and keeps its counts)"
+	const fault = refusedAPart + "DIR/shop.yaml:1: version is 2; write version: 1 (its namespace is unavailable, and keeps its counts)"
 	n := openFolder(t, shopAndBlog.With("shop", invalidVersion).Write(t, t.TempDir()))
 	same(t, "the fault before any reload", n.fault(), fault)
 	n.expect("after a look", "blog/user=30", fault)

@@ -35,7 +35,8 @@ func TestOtherRequestsWithOPTIONSNeedTheirParams(t *testing.T) {
 	same(t, "without Origin", s.status("OPTIONS /", preflight[1]), 400)
 	same(t, "without a method to ask for", s.status("OPTIONS /", preflight[0]), 400)
 	same(t, "another method", s.status("POST /", preflight...), 400)
-	for _, header := range []string{"Content-Length: 4", "Transfer-Encoding: chunked", "X-User: ann", "X-Key: KEY", "Cookie: a=b", "Authorization: x"} {
+	credentials := []string{"X-User: ann", "X-Key: KEY", "Cookie: a=b", "Authorization: x"}
+	for _, header := range append(credentials, "Content-Length: 4", "Transfer-Encoding: chunked") {
 		same(t, header, s.preflights(1, header), "[400]")
 	}
 }

@@ -29,12 +29,12 @@ func (c Config) CheckSuits(p *policy.Policy) error {
 }
 
 // refuseRefundsToStrangers returns an error if a bucket relies on a refund to keep strangers from spending a customer's count.
-// Forward auth sees no response, so it refunds nothing. It never counts a bucket with a condition.
+// Forward auth sees no response, so it refunds nothing.
 func refuseRefundsToStrangers(p *policy.Policy) error {
 	for ns := range p.Namespaces() {
 		for _, route := range ns.Routes {
 			for _, listed := range route.Buckets {
-				if b := listed.Bucket; listed.Condition == "" && b.RefundsStrangers() && b.IsKeyedByPath(route) {
+				if b := listed.Bucket; costsCustomers(listed) && b.RefundsStrangers() && b.IsKeyedByPath(route) {
 					return fmt.Errorf("forward auth cannot refund a 4xx, so a stranger could spend a customer's %q on %q; "+
 						"let your proxy check membership before it asks weir, and remove the 4xx from refund_on; "+
 						"or use weir proxy or the middleware, on nodes without --forward-auth", b.Name, route.Name)
@@ -43,4 +43,9 @@ func refuseRefundsToStrangers(p *policy.Policy) error {
 		}
 	}
 	return nil
+}
+
+// costsCustomers reports whether the calls of forward auth can get a customer refused or billed in a bucket. They meet no condition.
+func costsCustomers(listed policy.RouteBucket) bool {
+	return listed.Condition == "" && (!listed.Bucket.Shadow || listed.Bucket.Report)
 }

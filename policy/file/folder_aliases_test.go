@@ -33,7 +33,7 @@ func TestFileThatCopiesMostIsRefusedIfTheFolderCopiesTooMuch(t *testing.T) {
 	started, err := folder.Parse(nil, nil)
 	must(t, err)
 	expectText(t, "a start", limitsOf(started.Policy), withoutShop)
-	expectText(t, "its refusal", started.Refused.Error(), shopCopiesMost+" (its namespace answers 503 and keeps its counts)")
+	expectText(t, "its refusal", started.Refused.Error(), shopCopiesMost+" (its namespace is unavailable, and keeps its counts)")
 	if fmt.Sprint(folder.Contents()["shop.yaml"]) != before {
 		t.Error("Parse has changed the folder, so a node would take that for an edit")
 	}

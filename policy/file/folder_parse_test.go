@@ -71,7 +71,7 @@ func TestReloadKeepsTheLastVersionOfARefusedFileAndLoadsTheOthers(t *testing.T) 
 		{"a broken file", withBlogEdited.With("shop", invalidField), edited, "shop.yaml" + typo + kept},
 		{"a removed file", withBlogEdited.Without("shop"), edited, "shop.yaml" + gone},
 		{"a new file that is broken", withBlogEdited.With("wiki", invalidField), edited + " wiki=unavailable",
-			"wiki.yaml" + typo + " (its namespace answers 503 and keeps its counts)"},
+			"wiki.yaml" + typo + " (its namespace is unavailable, and keeps its counts)"},
 		{"a broken default.yaml", withBlogEdited.With("default", invalidField), edited, "default.yaml" + typo + noStart},
 		{"a removed default.yaml", withBlogEdited.Without("default"), edited,
 			"default.yaml is missing; a folder of policies needs it, even if it only says version: 1" + noStart},
@@ -137,7 +137,7 @@ func TestFileThatTheNodeRefusesIsTreatedAsABrokenOne(t *testing.T) {
 	loaded, err := applications.Folder().Parse(nil, refuseTwenty)
 	must(t, err)
 	expectText(t, "the limits", limitsOf(loaded.Policy), "monthly=100 blog/user=30 shop=unavailable")
-	expectText(t, "the refusal", loaded.Refused.Error(), "shop.yaml: not twenty (its namespace answers 503 and keeps its counts)")
+	expectText(t, "the refusal", loaded.Refused.Error(), "shop.yaml: not twenty (its namespace is unavailable, and keeps its counts)")
 }
 
 func TestMistakesInANamespaceNameTheirRemedy(t *testing.T) {

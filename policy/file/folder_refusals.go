@@ -18,7 +18,7 @@ type Refusal struct {
 type outcome string
 
 const (
-	unavailable      outcome = "its namespace answers 503 and keeps its counts"
+	unavailable      outcome = "its namespace is unavailable, and keeps its counts"
 	kept             outcome = "its last version stays in force, but after a restart a namespace would answer 503"
 	keptUntilRestart outcome = "its last version stays in force; to remove the namespace, restart the node"
 	defaultsKept     outcome = "its last version stays in force, but the node will not start again until this is fixed"

@@ -29,20 +29,27 @@ func ParseAlone(path string, source []byte) (*policy.Policy, []Problem, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	refusal, isRefused := refusalBesideDefaults(path, source)
-	switch {
-	case !isRefused:
+	folder, err := loadBesideDefaults(path, source)
+	if err != nil {
 		return p, warnings, nil
-	case shares && refusal.Namespace != "":
+	}
+	if folder.Refused == nil {
+		if _, isNamespace := namespaceOf(filepath.Base(path)); isNamespace {
+			p.OnFull = folder.Policy.OnFull // The setting applies to the whole cluster.
+		}
+		return p, warnings, nil
+	}
+	refusal := folder.Refused[0]
+	if shares && refusal.Namespace != "" {
 		return nil, nil, refusal.Err
 	}
 	first, _, _ := strings.Cut(refusal.Err.Error(), "\n")
 	return p, slices.Insert(warnings, 0, Problem{path, 1, "a node that loads this folder would refuse the file: " + first}), nil
 }
 
-// refusalBesideDefaults returns why a node that loads the file's folder would refuse the file. Without a valid default.yaml in
-// that folder, there is no refusal.
-func refusalBesideDefaults(path string, source []byte) (_ Refusal, isRefused bool) {
+// loadBesideDefaults loads the file together with the default.yaml of its folder, as a node would. It fails unless that folder has a
+// valid default.yaml.
+func loadBesideDefaults(path string, source []byte) (Loaded, error) {
 	f := Folder{dir: filepath.Dir(path), files: make(map[string]entry)}
 	defaults := entry{path: f.pathOf(policy.DefaultNamespace)}
 	defaults.source, defaults.err = Read(defaults.path)
@@ -52,11 +59,7 @@ func refusalBesideDefaults(path string, source []byte) (_ Refusal, isRefused boo
 	} else if looksLikePolicy(filepath.Base(path)) {
 		f.misnamed = []string{path}
 	}
-	loaded, err := f.Parse(nil, nil)
-	if err != nil || loaded.Refused == nil {
-		return Refusal{}, false
-	}
-	return loaded.Refused[0], true
+	return f.Parse(nil, nil)
 }
 
 func bucketsIn(path string) (map[string]*policy.Bucket, error) {

@@ -78,18 +78,12 @@ func TestHealthCheckAndAssetsOfUnchangedApplicationAreFree(t *testing.T) {
 	}
 }
 
-func TestPolicyCheckPrintsWhatTheRecipeExplains(t *testing.T) {
+func TestPolicyCheckHasNoNoteOnTheRecipe(t *testing.T) {
 	t.Parallel()
-	rules := nodetest.Block(t, unchangedAppPage, "limits.yaml")
-	check := func(rules string) string {
-		folder := filepath.Dir(tempFile(t, "limits.yaml", rules))
-		return shell(t, folder, fmt.Sprintf("%q policy check limits.yaml 2>&1; echo status $?", nodetest.Program(t)))
-	}
-	if printed := check(rules); strings.Contains(printed, "note:") || !strings.HasSuffix(printed, "status 0\n") {
+	folder := filepath.Dir(tempFile(t, "limits.yaml", nodetest.Block(t, unchangedAppPage, "limits.yaml")))
+	printed := shell(t, folder, fmt.Sprintf("%q policy check limits.yaml 2>&1; echo status $?", nodetest.Program(t)))
+	if strings.Contains(printed, "note:") || !strings.HasSuffix(printed, "status 0\n") {
 		t.Errorf("the policy: %s", printed)
-	}
-	if printed := check(strings.Replace(rules, "\nmode: all", "\n", 1)); !strings.Contains(printed, "mode: all") {
-		t.Errorf("without its mode: %s", printed)
 	}
 }
 

@@ -47,7 +47,7 @@ func (b *Bucket) IsBilled(flag string) bool {
 }
 
 // mayCountRefusals reports whether a policy lets a request spend units in the bucket although another bucket refuses it. A slot is
-// no unit, because it returns at the refusal.
+// no unit, because it returns at the refusal. Nor is the count of a mere limit in shadow mode, which costs nobody anything.
 func (p Policy) mayCountRefusals(b *Bucket) bool {
 	switch {
 	case b.RefundOn != nil || p.Mode == "all":
@@ -58,7 +58,7 @@ func (p Policy) mayCountRefusals(b *Bucket) bool {
 		return false
 	}
 	isCallersOwn := slices.ContainsFunc([]string{"caller", "account", "anonymous", "ip", "ip64"}, b.keyHas)
-	return b.IsGlobal() || b.BlockFor != nil || b.Kind == Hold || isCallersOwn && b.isShort()
+	return b.IsGlobal() || b.BlockFor != nil || b.Kind == Hold || b.Shadow || isCallersOwn && b.isShort()
 }
 
 // punishes reports whether the bucket must count even the requests that later ones refuse.

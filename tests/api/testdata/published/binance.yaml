@@ -1,5 +1,6 @@
 # Binance's published limits, without the bans that grow. Unlike there, the refusal of an order has Retry-After.
 version: 1
+mode: in_order # a refused order still counts as a request, and with its weight
 buckets:
   weight: {limit: 6000, period: minute, key: [ip]}
   raw: {limit: 61_000, period: 5m, key: [ip]}
