@@ -56,7 +56,7 @@ routes: {GET /one: [user], GET /two: [user, monthly], GET /four: [monthly, abuse
 	for _, name := range []string{"one", "two", "four"} {
 		b.Run(name, func(b *testing.B) {
 			var plan policy.Plan
-			request := policy.Request{Route: "GET /" + name, Params: map[string]string{"org": "acme"}, Caller: policy.Caller{Account: "1001"}}
+			request := policy.Request{Route: "GET /" + name, Params: policy.Params{"org": "acme"}, Caller: policy.Caller{Account: "1001"}}
 			b.ReportAllocs()
 			for b.Loop() {
 				plan.Reset()

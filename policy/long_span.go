@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// isLong is the package's one meaning of "long": a day or more.
+// isLong reports whether a span lasts a day or more.
 func isLong(span time.Duration) bool { return span >= 24*time.Hour }
 
 // IsLongQuota reports whether the bucket has a period, or a fixed or rolling span, of a day or more.
