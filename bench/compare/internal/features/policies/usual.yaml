@@ -1,4 +1,6 @@
 # The policy of most features. It has no global bucket, so the route /plain counts in exactly one leaky bucket.
+# The windows are long, so that a run can verify the counts. A route with two buckets therefore counts in both or in neither,
+# which costs more than a route that begins with a limit of a minute.
 version: 1
 buckets:
   plain:         {limit: 1000000000, window: 366d}
