@@ -62,7 +62,9 @@ func (p Policy) mayCountRefusals(b *Bucket) bool {
 }
 
 // punishes reports whether the bucket must count even the requests that later ones refuse.
-func (p Policy) punishes(b *Bucket) bool { return b.BlockFor != nil && !b.Shadow && p.mayCountRefusals(b) }
+func (p Policy) punishes(b *Bucket) bool {
+	return b.BlockFor != nil && !b.Shadow && p.mayCountRefusals(b)
+}
 
 func (p Policy) isSpared(b *Bucket) bool { return !p.mayCountRefusals(b) }
 
