@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"weir/tests/kit/effort"
+	"weir/tests/kit/foldertest"
 )
 
 const (
@@ -22,7 +23,7 @@ func monthWith(fields string) string {
 }
 
 func fileOfMonthWith(t *testing.T, fields string) string {
-	return filepath.Join(folderWith(t, map[string]string{"limits.yaml": monthWith(fields)}), "limits.yaml")
+	return filepath.Join(folderWith(t, foldertest.Files{"limits": monthWith(fields)}), "limits.yaml")
 }
 
 func TestForwardAuthRefusesAQuotaThatOnlyARefundProtects(t *testing.T) {
@@ -52,7 +53,7 @@ func TestForwardAuthRefusesAQuotaThatOnlyARefundProtects(t *testing.T) {
 func TestForwardAuthRefusesOnlyThatFileOfAFolder(t *testing.T) {
 	effort.Long(t)
 	t.Parallel()
-	files := map[string]string{"default.yaml": "", "blog.yaml": monthWith("refund_on: 4xx"), "shop.yaml": monthWith(openToStrangers)}
+	files := foldertest.Files{"default": "", "blog": monthWith("refund_on: 4xx"), "shop": monthWith(openToStrangers)}
 	n, _ := open(t, atFreePorts, "--policy", folderWith(t, files), "--forward-auth", "--in-memory")
 	isUnavailable := map[string]bool{}
 	for ns := range n.Limiter().Policy().Namespaces() {

@@ -2,18 +2,18 @@ package cli
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
+	"weir/tests/kit/foldertest"
 	"weir/tests/kit/nodetest"
 )
 
 // checkBuckets runs weir policy check --buckets on one of the files, or on their folder. It separates the columns by bars.
-func checkBuckets(t *testing.T, name string, files map[string]string) string {
+func checkBuckets(t *testing.T, name string, files foldertest.Files) string {
 	t.Helper()
 	status, stdout, stderr := command("policy", "check", "--buckets", filepath.Join(folderWith(t, files), name))
 	if status != 0 {
@@ -23,15 +23,13 @@ func checkBuckets(t *testing.T, name string, files map[string]string) string {
 	return regexp.MustCompile(`  +`).ReplaceAllString(rows, " | ")
 }
 
-func folderWith(t *testing.T, files map[string]string) string {
+// folderWith writes a folder of policies, each of which begins with its version.
+func folderWith(t *testing.T, files foldertest.Files) string {
 	t.Helper()
-	dir := t.TempDir()
-	for name, text := range files {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte("version: 1\n"+text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+	for namespace, text := range files {
+		files[namespace] = "version: 1\n" + text
 	}
-	return dir
+	return files.Write(t, t.TempDir())
 }
 
 func TestCheckSaysHowEachBucketIsTreated(t *testing.T) {
@@ -50,7 +48,7 @@ routes:
   GET /d/:org: [minute, "hourly?slow", monthly]
   GET /e/:org: [{minute: 0}, monthly]
 `
-	same(t, "rows", checkBuckets(t, "limits.yaml", map[string]string{"limits.yaml": rules}), `
+	same(t, "rows", checkBuckets(t, "limits.yaml", foldertest.Files{"limits": rules}), `
 global | account and credential, or address | optional | are approximated | "GET /a/:org", "GET /c/:org", "GET /d/:org" and 1 more
 minute | account | optional | are approximated | "GET /a/:org" and "GET /d/:org"
 hourly | ip64 | optional | are approximated | no route
@@ -64,10 +62,10 @@ jobs::org | ip; params.org | optional | get slots from a reserve | no route
 func TestCheckFollowsTheModeOfEachFileThatSharesABucket(t *testing.T) {
 	const site = "shared_buckets: [daily]\nbuckets: {user: {limit: 5, window: 1s, key: [ip]}}\nroutes: {GET /: [daily, user]}\n"
 	for onFull, want := range map[string]string{"refuse": "are refused", "admit": "pass uncounted"} {
-		files := map[string]string{
-			"default.yaml": "buckets: {daily: {limit: 100, period: day, key: [ip]}}\non_full: " + onFull,
-			"blog.yaml":    site,
-			"shop.yaml":    site + "mode: in_order",
+		files := foldertest.Files{
+			"default": "buckets: {daily: {limit: 100, period: day, key: [ip]}}\non_full: " + onFull,
+			"blog":    site,
+			"shop":    site + "mode: in_order",
 		}
 		same(t, onFull, checkBuckets(t, "", files), fmt.Sprintf(`
 daily | ip | needed | %[1]s | "shop: GET /"
@@ -78,7 +76,7 @@ shop/user | ip | optional | %[1]s | no route
 }
 
 func TestCheckOfOneFileKnowsConditionsAndTheClustersSetting(t *testing.T) {
-	files := map[string]string{"default.yaml": "on_full: refuse", "shop.yaml": `buckets:
+	files := foldertest.Files{"default": "on_full: refuse", "shop": `buckets:
   user:   {limit: 100, window: 1m, key: [ip]}
   hourly: {limit: 100, window: 1h, key: [ip]}
   burst:  {limit: 5, window: 1m, key: [ip]}
@@ -95,7 +93,7 @@ trial | ip | optional | pass uncounted | no route
 func TestManualShowsWhatCheckSaysOfBuckets(t *testing.T) {
 	_, blocks := nodetest.ReadPage(t, "../docs/routes.md")
 	at := slices.IndexFunc(blocks, func(b nodetest.CodeBlock) bool { return b.Language == "console" })
-	dir := folderWith(t, map[string]string{"limits.yaml": strings.TrimPrefix(blocks[at-1].Text, "version: 1\n")})
+	dir := folderWith(t, foldertest.Files{"limits": strings.TrimPrefix(blocks[at-1].Text, "version: 1\n")})
 	_, stdout, stderr := command("policy", "check", "--buckets", filepath.Join(dir, "limits.yaml"))
 	same(t, "output", "$ weir policy check --buckets limits.yaml\n"+stderr+strings.TrimPrefix(stdout, dir+"/"), blocks[at].Text)
 }

@@ -15,8 +15,9 @@
 //	operator.go    blocks of callers, and weir why    admin-api.md; troubleshooting.md
 //	decide.go      the buckets and costs of a request api.md; routes.md; policy.md, "Waiting for a turn"
 //	limit.go       which limit applies                policy.md, "Plans, costs and bans"
-//	actions.go     each action over all buckets       api.md, "Actions"; routes.md, "mode"
+//	actions.go     each action over all buckets       api.md, "Actions"
 //	check.go       each action in one bucket          the same
+//	mode.go        refused requests; billed quotas    routes.md, "mode"; full-node.md, "Billed quotas"
 //	window.go      rate limits                        concepts.md, "Rate limits"
 //	ledger.go      all other kinds                    concepts.md, "Kinds of limit"
 //	lease.go       slots that lapse                   policy.md, "Concurrency"

@@ -4,36 +4,35 @@ package model
 // It never counts in a quota of a day or more, or in a bucket with report or refund_on.
 
 import (
-	"cmp"
 	"slices"
 	"time"
 )
 
 const day = 24 * time.Hour
 
-// length returns the bucket's period or span. A month counts as its longest.
-func (b *Bucket) length() time.Duration {
-	if b.Kind != Period {
-		return b.Span
+// spanOrPeriod returns the length of the bucket's span or period.
+func (b *Bucket) spanOrPeriod() time.Duration {
+	if b.Kind == Period {
+		return b.usualLength()
 	}
-	units := map[string]time.Duration{"minute": time.Minute, "hour": time.Hour, "day": day, "week": 7 * day, "month": 31 * day}
-	length, _ := time.ParseDuration(b.Period)
-	return cmp.Or(units[b.Period], length)
+	return b.Span
 }
 
 // IsLongQuota reports whether the bucket has a period, or a fixed or rolling span, of a day or more.
-func (b *Bucket) IsLongQuota() bool { return b.Kind != Window && b.Kind != Hold && b.length() >= day }
+func (b *Bucket) IsLongQuota() bool {
+	return b.Kind != Window && b.Kind != Hold && b.spanOrPeriod() >= day
+}
 
 // isShort reports whether the bucket forgets each request within a minute, whatever the caller's plan is.
 func (b *Bucket) isShort() bool {
 	isSlow := func(p Plan) bool { return max(p.Window, b.lasts(p.Flag)) > time.Minute }
-	return b.length() <= time.Minute && !isSlow(Plan{}) && !slices.ContainsFunc(b.Plans, isSlow)
+	return b.spanOrPeriod() <= time.Minute && !isSlow(Plan{}) && !slices.ContainsFunc(b.Plans, isSlow)
 }
 
 // lasts returns the time in which an exhausted count of a customer with that plan becomes empty.
 func (b *Bucket) lasts(flag string) time.Duration {
 	if b.Kind != Window {
-		return b.length()
+		return b.spanOrPeriod()
 	}
 	plan := b.bestPlan([]string{flag})
 	return time.Duration(whole(plan.Window).times(b.burstMultiple(plan)).ceil())
