@@ -54,7 +54,7 @@ func routesThatCountRefusals(p *policy.Policy) map[*policy.Bucket][]string {
 	return routes
 }
 
-// choicesOf returns all conditions, none, and each one or two of them. Two suffice for a bucket and the one that refuses after it.
+// choicesOf returns all conditions, none, each single condition, and each pair. A pair selects a counting and a refusing bucket.
 func choicesOf(conditions []string) [][]string {
 	choices := [][]string{conditions, nil}
 	for i, first := range conditions {

@@ -144,7 +144,7 @@ interface Answer extends Receipt {
   taken?: true;
   /** Seconds until the first of the slots expires. */
   hold_for?: number;
-  /** The results up to the one that gives the refusal. */
+  /** The results of the buckets or rules, up to the refusal in the answer. */
   buckets: Bucket[];
   /** Set if no node answered. Then the decision follows `whenAway` or `fallback`, and weir has counted nothing. */
   away?: true;

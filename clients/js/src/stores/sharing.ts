@@ -1,6 +1,6 @@
 // Notices limiters that share a count although their limits differ. A library's memory store would keep them apart.
-// Limiters without a prefix stop the application's start. All others get a warning once they hit the same key, because limiters with one
-// prefix share nothing if their keys differ.
+// If two such limiters have no prefix, the application does not start. Other pairs get a warning once they hit the same key, because
+// limiters with one prefix share nothing if their keys differ.
 import { warnOnce } from "../warn.js";
 import type { Counter } from "./counters.js";
 
